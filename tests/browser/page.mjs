@@ -433,7 +433,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   test("every rule that is broken on purpose costs what the page says", async () => {
     const page = await open();
     await quick(page);
-    await page.getByTestId("rules").click();
+    await page.getByTestId("learn").click();
     assert.equal(await page.locator(".choice").first().getAttribute("data-testid"), "rule-forget-vote");
     const keys = await page.locator('.choice[data-testid^="rule-"]').evaluateAll((all) => all.map((one) => one.dataset.testid));
     assert.equal(keys.length, 7);
@@ -455,7 +455,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     assert.equal(await linked.getByTestId("lesson-step").getAttribute("data-step"), "break");
     // Rules are a mode of their own: to the lessons, and back to the rules.
     const pressed = async (key) => (await linked.getByTestId(key).getAttribute("aria-current")) === "page";
-    assert.deepEqual([await pressed("learn"), await pressed("sandbox"), await pressed("rules")], [false, false, true]);
+    assert.deepEqual([await pressed("learn"), await pressed("sandbox")], [true, false]);
     await linked.getByTestId("learn").click();
     await linked.locator('.choice[data-testid="lesson-roles"]').waitFor();
     assert.equal(await linked.getByTestId("lesson-step").count(), 0);
@@ -537,7 +537,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
       await other.getByTestId("import-file").setInputFiles({ name: file.name, mimeType: "application/octet-stream", buffer: file.bytes });
       await other.waitForFunction((wanted) => window.otterkeeper.digest() === wanted, here.digest);
       assert.deepEqual(await moment(other), here, form);
-      await other.getByTestId("notice").getByText(here.digest).waitFor();
+      await other.getByTestId("notice").waitFor({ state: "detached" });
       await other.close();
     }
     const file = await saved(page, "scenario");

@@ -7,9 +7,7 @@ use otterkeeper_web_model::state::{Model, NODES, SEED, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
 use yew::prelude::*;
 
-use crate::browser::{
-    address, dom, export, frame, keys, local_storage, panic_screen, share, test_api,
-};
+use crate::browser::{dom, export, frame, keys, local_storage, panic_screen, share, test_api};
 use crate::live::{self, dev};
 use crate::model_handle::{ModelHandle, PanelProps, Part};
 use crate::view::controls::dock::Dock;
@@ -41,7 +39,7 @@ use crate::view::widgets::tabs::{TabName, tabs};
 /// The time between two sentences of the live region, in ms.
 const SPEECH_MS: u32 = 2_000;
 /// The greatest width of the narrow layout, as in the style sheet.
-const NARROW: f64 = 860.0;
+const NARROW: usize = 860;
 
 pub(crate) enum Msg {
     /// The run went on, and one part is drawn.
@@ -73,7 +71,8 @@ impl Component for App {
         let mut model = Model::new(NODES, SEED, lang);
         model.playback.starts_paused = matches("(prefers-reduced-motion: reduce)");
         model.playback.start();
-        model.ui.narrow = is_narrow();
+        model.ui.width = width();
+        model.ui.narrow = model.ui.width <= NARROW;
         local_storage::restore(&mut model);
         let redraw = link.callback(|()| Msg::Acted);
         let save = Callback::from(|file| export::download(&file));
@@ -116,8 +115,9 @@ impl Component for App {
                 core::mem::replace(&mut self.spoken, spoken.clone()) != spoken
             }
             Msg::Resized => {
-                let narrow = is_narrow();
                 let ui = &mut self.handle.write().ui;
+                ui.width = width();
+                let narrow = ui.width <= NARROW;
                 let changed = core::mem::replace(&mut ui.narrow, narrow) != narrow;
                 // A wide screen shows the contents of some tabs all the time and has no tab for them.
                 if changed && !narrow && ui.tab.is_narrow() {
@@ -144,6 +144,13 @@ impl Component for App {
         redraw
     }
 
+    fn rendered(&mut self, _ctx: &Context<Self>, _is_first: bool) {
+        let title = title(&self.handle.read());
+        if let Some(document) = dom::document().filter(|it| it.title() != title) {
+            document.set_title(&title);
+        }
+    }
+
     fn view(&self, _ctx: &Context<Self>) -> Html {
         let narrow = self.handle.read().ui.narrow;
         let of = |part: Part| PanelProps {
@@ -155,9 +162,6 @@ impl Component for App {
         let tab = model.ui.tab;
         if let Some(sheet) = &model.ui.sheet {
             return html! { <Document sheet={sheet.clone()} lang={model.words.lang} /> };
-        }
-        if model.ui.embedded {
-            return self.embedded(&model, of);
         }
         if model.shows_live() {
             return html! {
@@ -245,28 +249,6 @@ impl App {
         }
     }
 
-    /// The layout inside another page: the stage and the play bar.
-    fn embedded(&self, model: &Model, of: impl Fn(Part) -> PanelProps) -> Html {
-        let whole = match &model.course.lesson {
-            Some(progress) if progress.lesson.rule => format!("#/rule/{}", progress.lesson.name),
-            Some(progress) => format!("#/learn/{}/{}", progress.lesson.name, progress.step + 1),
-            None => match address::fragment().strip_prefix("#/embed/run?") {
-                Some(run) => format!("#/run?{run}"),
-                None => address::PLAYGROUND.to_owned(),
-            },
-        };
-        let has_text = address::wants_text(&address::fragment());
-        html! {
-            <div key="embed" class="page embed" lang={model.words.lang.tag()} data-testid="embed">
-                <main class="work" data-text={has_text.then_some("")}>{ for has_text.then(|| html! { <Lesson ..of(Part::Story) /> }) }<div class="centre"><Stage ..of(Part::Stage) />{ menu(&self.handle, model) }</div></main>
-                <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
-                <Help ..of(Part::Frame) />
-                <a class="whole" href={whole} target="_blank" rel="noopener" data-testid="whole">{ model.words.get("embed-open") }</a>
-                <p class="sr" aria-live="polite">{ self.speech() }</p>
-            </div>
-        }
-    }
-
     fn tabs(&self, model: &Model) -> Html {
         let narrow = model.ui.narrow;
         let on_wide = (!narrow && model.ui.tab.is_narrow()).then(|| model.right_tab());
@@ -293,6 +275,18 @@ fn connect(handle: &ModelHandle) {
     }
 }
 
+/// The name of the browser's tab, and of its entry in the history.
+fn title(model: &Model) -> String {
+    let (course, words) = (&model.course, &model.words);
+    let lesson = course.lesson.as_ref().map(|it| words.get(&it.key()));
+    let board = course.attempt.as_ref().map(|it| it.board).or(model.scene());
+    match lesson.or(board.map(|it| words.get(it.key()))) {
+        _ if model.is_real() => "Otterkeeper".into(),
+        Some(name) => format!("{name} \u{b7} Otterkeeper"),
+        None => words.get("title"),
+    }
+}
+
 /// The selected message in words, for screen readers.
 fn chosen(model: &Model) -> String {
     let label = |flight| sentence::flight(&model.words, flight);
@@ -316,11 +310,11 @@ fn preferred_language() -> Lang {
     }
 }
 
-fn is_narrow() -> bool {
+fn width() -> usize {
     let width = web_sys::window()
         .and_then(|window| window.inner_width().ok())
         .and_then(|width| width.as_f64());
-    width.is_some_and(|width| width <= NARROW)
+    width.unwrap_or_default() as usize
 }
 
 fn matches(query: &str) -> bool {

@@ -52,7 +52,7 @@ export function first({ open, home, browser }) {
     await leader(phone);
     await phone.locator("#node-1").tap();
     await phone.getByTestId("menu-kill").waitFor();
-    await phone.getByRole("menu").getByRole("button").first().tap();
+    await phone.getByRole("dialog").getByRole("button").first().tap();
     const { x, y, width, height } = await phone.locator("#stage").boundingBox();
     await phone.touchscreen.tap(x + width / 8, y + height - 6);
     await phone.waitForSelector('[data-node][aria-pressed="true"]', { state: "detached" });

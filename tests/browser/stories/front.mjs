@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "../support/suite.mjs";
-import { ahead, drawn, fromHeader, inSight, leader, legible, press, says, uncovered, until } from "../support/tab.mjs";
+import { ahead, drawn, fromHeader, inSight, leader, legible, moment, press, says, uncovered, until } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
 const ACTIONS = ["kill-leader", "split-network", "heal", "write"];
@@ -61,6 +61,50 @@ export function front({ open, home, browser }) {
     await page.getByTestId("menu-restart").click();
     await page.waitForSelector(`#node-${id}[data-role="follower"]`);
     await page.context().close();
+  });
+
+  test("the keyboard moves through an otter's menu and through time, and keeps its place in a lesson", async () => {
+    const page = await visit({ reducedMotion: "reduce" });
+    const focusIsOn = (selector) => page.locator(`${selector}:focus`).waitFor();
+    assert.match(await page.title(), /Raft and ZooKeeper/);
+    await ahead(page, SECOND);
+    await page.locator(".sr[aria-live]").getByText("pull the plug").waitFor();
+    await page.getByTestId("node-1").press("Enter");
+    await focusIsOn("#menu");
+    for (const [key, item] of [["ArrowDown", "[data-testid=menu-kill]"], ["ArrowUp", "summary"], ["Home", "[data-testid=menu-kill]"]]) {
+      await press(page, key);
+      await focusIsOn(item);
+    }
+    await press(page, "Escape");
+
+    await inSight(page, ["timeline", "speed-menu"]);
+    const { us } = await moment(page);
+    await page.getByTestId("timeline").press("ArrowLeft");
+    assert.ok((await moment(page)).us < us);
+    await page.getByTestId("speed-menu").selectOption("2");
+    await page.getByTestId("more").click();
+    assert.equal(await page.getByTestId("speed").inputValue(), "2");
+
+    await page.getByTestId("learn").press("Enter");
+    await page.getByTestId("lesson-catching-up").press("Enter");
+    await focusIsOn("#lesson");
+    assert.match(await page.title(), /^Catching up/);
+    await page.context().close();
+  });
+
+  test("an embed is the ordinary page without its header", async () => {
+    for (const [place, part, whole] of [
+      ["sandbox", "[data-testid=kill-leader]", "#/playground"],
+      ["majority/1/text", ".logs", "#/learn/majority/1"],
+      ["tree/lock", "[data-testid=move-store]", "#/tree/lock"],
+      ["challenge/crown", "#challenge", "#/challenge/crown"],
+    ]) {
+      const page = await visit({ where: `#/embed/${place}`, panels: "all", reducedMotion: "reduce" });
+      await page.locator(part).waitFor();
+      assert.equal(await page.locator(".top, .work").count(), 0, place);
+      assert.equal(await page.getByTestId("whole").getAttribute("href"), whole);
+      await page.context().close();
+    }
   });
 
   test("without a majority no new leader is promised, and no write is said to survive", async () => {
@@ -184,7 +228,7 @@ export function front({ open, home, browser }) {
     await ahead(page, SECOND);
     assert.ok((await page.getByRole("banner").boundingBox()).height < 56);
     await page.getByTestId("header-menu").click();
-    await inSight(page, ["sandbox", "nav-znodes", "learn", "rules", "more", "share", "lang-ko"]);
+    await inSight(page, ["sandbox", "nav-znodes", "learn", "more", "share", "lang-ko"]);
     await press(page, "Escape");
     await page.getByTestId("learn").waitFor({ state: "hidden" });
     for (const name of ["more", "nav-znodes", "more"]) {

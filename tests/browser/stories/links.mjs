@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 
 import { test } from "../support/suite.mjs";
-import { ahead, command, drawn, leader, moment, press, serve, underWay } from "../support/tab.mjs";
+import { ahead, command, drawn, leader, moment, press, reproduced, serve, underWay } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
 const packed = (bytes) => deflateRawSync(bytes, { level: 9 }).toString("base64url");
@@ -82,7 +82,7 @@ export function links({ open, settled, home, browser }) {
     // Both show the same, also within another page.
     for (const same of [link, link.replace(`z=${deflated}`, `i=${plain}`), link.replace("#/run?", "#/embed/run?")]) {
       const other = await open(same);
-      await other.getByTestId("notice").getByText("reproduced").waitFor();
+      await reproduced(other, here.digest);
       assert.deepEqual(await moment(other), here);
       await other.close();
     }
@@ -139,17 +139,15 @@ export function links({ open, settled, home, browser }) {
     const link = await page.evaluate(() => location.href);
     await page.close();
     const other = await open(link);
-    await other.getByTestId("notice").getByText("reproduced").waitFor();
+    await reproduced(other, here.digest);
     await drawn(other);
     assert.deepEqual(await shown(other), here);
     await other.getByTestId("tab-runs").click();
     assert.equal(await other.getByTestId("branch-name").inputValue(), "what if? 100% & \u{c655}");
     // What is not there is left out, and the run is the same.
     const false_ = link.replace(/&tab=.*/, `&tab=none&sel=m99999999&at=77&client=500&view=cinema&b=${"x".repeat(9_000)}`);
-    await other.locator('[data-testid="notice"] button').click();
-    await other.getByTestId("notice").waitFor({ state: "detached" });
     await other.evaluate((to) => { location.hash = new URL(to).hash; }, false_);
-    await other.getByTestId("notice").getByText("reproduced").waitFor();
+    await reproduced(other, here.digest);
     await other.waitForFunction(() => document.querySelector("[data-testid=branch-name]")?.value.length === 40);
     assert.equal((await moment(other)).digest, here.digest);
     assert.equal(await other.getByTestId("chosen").innerText(), "");
@@ -189,7 +187,8 @@ export function links({ open, settled, home, browser }) {
       ["a core that is no name", fragment.replace(elder, "../../evil").replace("v=1", "v=2"), false],
     ]) {
       const page = await open(there + hash, own);
-      await page.getByTestId("notice").getByText(/reproduced|a different version of Otterkeeper|does not support|damaged/).waitFor();
+      if (hash === fragment) await reproduced(page, /&h=(\w+)/.exec(hash)[1]);
+      else await page.getByTestId("notice").getByText(/a different version of Otterkeeper|does not support|damaged/).waitFor();
       const offer = page.getByTestId("elder");
       if (offered) {
         assert.equal(await offer.getAttribute("href"), `${there}cores/${elder}/index.html${hash}`, name);
@@ -294,7 +293,7 @@ export function links({ open, settled, home, browser }) {
     await new Promise((closed) => { site.close(closed); site.closeAllConnections(); });
   });
 
-  test("a lesson is shown within another page: stage and play bar, nothing else", async () => {
+  test("a lesson is shown within another page: no header and no text", async () => {
     const page = await open(`${home()}#/embed/votes/2`);
     await page.getByTestId("embed").waitFor();
     for (const gone of ["share", "learn", "tab-inspect", "kill", "lesson-step", "invariant-election-safety"]) {
@@ -306,7 +305,7 @@ export function links({ open, settled, home, browser }) {
     await page.evaluate(() => { location.hash = "#/embed/votes/2"; });
     await page.getByTestId("embed").waitFor();
     await page.getByTestId("play").click();
-    assert.match(await page.getByTestId("whole").getAttribute("href"), /#\/learn\/votes\/2$/);
+    assert.match(await page.getByTestId("whole").getAttribute("href"), /#\/learn\/votes\/2(\?|$)/);
     await page.close();
     // A run goes into another page as its link says, and out of it again.
     const shared = await open(home());
@@ -318,7 +317,7 @@ export function links({ open, settled, home, browser }) {
     await shared.close();
     const inside = await open(`${home()}#/embed${run.slice(1)}`);
     await inside.getByTestId("embed").waitFor();
-    await inside.getByTestId("notice").getByText("reproduced").waitFor();
+    await reproduced(inside, digest);
     assert.equal((await moment(inside)).digest, digest);
     assert.equal(await inside.getByTestId("whole").getAttribute("href"), run);
     await inside.close();

@@ -74,6 +74,13 @@ export async function drawn(page) {
   await Promise.race([shown, late]).finally(() => clearTimeout(timer));
 }
 
+/** Waits until a link or a file has led to the state with this digest, and the page says nothing. */
+export async function reproduced(page, digest) {
+  await page.waitForFunction((digest) => window.otterkeeper.digest() === digest, digest);
+  await drawn(page);
+  await page.getByTestId("notice").waitFor({ state: "detached" });
+}
+
 /** Waits until the headline has these words. */
 export async function says(page, words) {
   await page.getByTestId("headline").getByText(words).waitFor();

@@ -220,6 +220,7 @@ pub(crate) fn is_sane(intervention: &SimAction, nodes: u8) -> bool {
     let spans = |min: &Span, max: &Span| min <= max && max.0 <= 60_000_000;
     match intervention {
         SimAction::Kill(id)
+        | SimAction::Unplug(id)
         | SimAction::Crash { node: id, .. }
         | SimAction::Restart(id)
         | SimAction::Pause(id)

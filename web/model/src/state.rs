@@ -100,8 +100,6 @@ pub enum Sheet {
 /// A message above the stage.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Notice {
-    /// A shared run was executed and has the digest that its link says.
-    Reproduced(u64),
     /// A shared run was executed and has another digest. `core` is whether this core made the link.
     Differs { theirs: u64, ours: u64, core: bool },
     /// A link or file was refused.
@@ -306,6 +304,7 @@ impl Model {
             }
             self.check_lesson();
             if self.playback.stops_at_two_leaders && self.is_climax() {
+                self.playback.stops_at_two_leaders = false;
                 self.playback.hold();
             }
         }
@@ -326,10 +325,7 @@ impl Model {
                 | Action::Game(Game::Press(_))
         );
         let done = self.run.interventions().len();
-        if !matches!(action, Action::Ui(_)) && core::mem::take(&mut self.playback.is_held) {
-            // The page stopped time by itself, so it also lets it go on.
-            self.playback.playing = is_deed;
-        }
+        let may_resume = is_deed || matches!(action, Action::Client(_));
         match action {
             Action::Ui(action) => self.update_ui(action),
             action if self.shown_dev().is_some() => self.order(action),
@@ -343,6 +339,10 @@ impl Model {
             Action::Intervene(action) => self.intervene(action),
             Action::Client(action) => self.update_client(action),
             Action::Work(action) => self.update_job(action),
+        }
+        if may_resume && self.run.interventions().len() > done {
+            // The page stopped time by itself, so it also lets it go on.
+            self.playback.playing |= core::mem::take(&mut self.playback.is_held);
         }
         if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_deed) {
             self.undo.presses.push(press.to_vec());
@@ -407,6 +407,8 @@ impl Model {
 
     /// Brings all that follows from the run up to its present moment.
     fn after_change(&mut self) {
+        // Without a header, the panels could not be closed again.
+        self.ui.more &= !self.ui.embedded;
         self.logs.update(&self.run, self.sliders.2 > 0);
         self.recall_tree();
         self.update_ghost();

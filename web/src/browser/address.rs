@@ -96,6 +96,18 @@ pub(crate) fn head(place: &str) -> String {
     }
 }
 
+/// The ordinary address of what an embed shows. Other addresses stay as they are.
+pub(crate) fn unembedded(place: &str) -> String {
+    let Some(rest) = place.strip_prefix("#/embed/") else {
+        return place.to_owned();
+    };
+    match rest.split(['/', '?']).next() {
+        Some("sandbox") => PLAYGROUND.to_owned(),
+        Some("run" | "tree" | "challenge") => format!("#/{rest}"),
+        _ => format!("#/learn/{rest}"),
+    }
+}
+
 /// Whether the address of an embedded lesson asks for its text, before or after the query.
 pub(crate) fn wants_text(place: &str) -> bool {
     place.split('?').any(|part| part.ends_with("/text"))

@@ -69,6 +69,7 @@ fn show(handle: &ModelHandle, notice: Notice) {
 pub(crate) fn open_address(handle: &ModelHandle) {
     let asked = fragment();
     handle.write().ui.embedded = asked.starts_with("#/embed/");
+    handle.write().update(Ui::Refresh);
     handle.write().ui.sheet = sheet(&asked);
     handle.write().origin.matching_page = None;
     handle.write().origin.has_returned = false;
@@ -99,9 +100,10 @@ pub(crate) fn open_address(handle: &ModelHandle) {
     }
 }
 
-/// Opens the place that a fragment names: a run, a lesson, or the sandbox of an embedded page.
+/// Opens the place that a fragment names: a run, a lesson, a scene, a challenge or the sandbox.
 fn open(model: &mut Model, fragment: &str) {
-    let place = fragment.replacen("#/embed/run?", "#/run?", 1);
+    model.course.plays_on = fragment.starts_with("#/embed/") && !address::wants_text(fragment);
+    let place = address::unembedded(fragment);
     let note = address::note_of(&place);
     open_place(model, &place);
     model.origin.note = note;
@@ -115,7 +117,6 @@ fn open_place(model: &mut Model, place: &str) {
     if let Some(dev) = &mut model.dev {
         dev.shown = place == address::REAL;
     }
-    model.course.plays_on = place.starts_with("#/embed/") && !address::wants_text(place);
     if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) && !model.shows_live() {
         model.return_to_first_run();
         return model.update(Learn::Sandbox {
@@ -132,10 +133,6 @@ fn open_place(model: &mut Model, place: &str) {
     let lesson = place.strip_prefix("#/learn/");
     if let Some(lesson) = lesson.or_else(|| place.strip_prefix("#/rule/")) {
         learn(model, lesson);
-    } else if let Some(name) = place.strip_prefix("#/embed/") {
-        if name != "sandbox" {
-            learn(model, name);
-        }
     } else {
         match SharedRun::read(place) {
             None => {}

@@ -4,18 +4,18 @@
 mod chart;
 mod elections;
 
-use otterkeeper_web_model::state::{Model, Travel};
+use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
 use self::chart::Chart;
 use self::elections::Elections;
-use crate::model_handle::{ModelHandle, PanelProps, Part};
-use crate::view::controls::dock::{Dock, undo};
+use crate::model_handle::{PanelProps, Part};
+use crate::view::controls::dock::Dock;
+use crate::view::controls::play_bar::Corner;
 use crate::view::panels::clients::Console;
 use crate::view::panels::logs::Logs;
 use crate::view::panels::verdicts::Verdicts;
 use crate::view::stage::Stage;
-use crate::view::widgets::icon::{self, icon};
 
 /// `floating` is what opens over the stage.
 pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
@@ -31,7 +31,7 @@ pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Ht
     let corner = match (is_real, model.diagram.open) {
         (true, _) => html! { { model.words.get("front-click") } },
         (_, true) => html! {},
-        _ => time(&of(Part::Time).handle, model),
+        _ => html! { <Corner ..of(Part::Time) /> },
     };
     html! {
         <main class="front" data-tree={model.shows_tree().then_some("")}>
@@ -42,21 +42,5 @@ pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Ht
             </div>
             <div class="strip">{ strip }</div>
         </main>
-    }
-}
-
-fn time(handle: &ModelHandle, model: &Model) -> Html {
-    let (name, path) = if model.playback.playing {
-        ("pause", icon::PAUSE)
-    } else {
-        ("play", icon::PLAY)
-    };
-    let name = model.words.get(name);
-    html! {
-        <>
-            <output class="clock" id="clock" data-testid="clock" aria-live="off"></output>
-            { undo(handle, model) }
-            <button class="btn icon" data-testid="play" aria-label={name.clone()} title={name} aria-pressed={model.playback.playing.to_string()} onclick={handle.on(Travel::TogglePlay)}>{ icon(path) }</button>
-        </>
     }
 }

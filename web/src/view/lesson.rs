@@ -18,17 +18,27 @@ pub(crate) const MAIN_BUTTON: &str = "lesson-button";
 #[component]
 pub(crate) fn Lesson(props: &PanelProps) -> Html {
     let model = props.handle.read();
-    // The button that opened or solved a challenge is gone, and would take the keyboard's place
-    // on the page with it.
-    let attempt = model.course.attempt.as_ref();
-    use_effect_with(
-        attempt.map(|it| (it.board.key(), it.takes_moves())),
-        |attempt| {
-            if attempt.is_some() {
-                dom::focus("challenge");
-            }
-        },
-    );
+    // The button that opened a lesson, or opened or solved a challenge, is gone, and would take the
+    // keyboard's focus with it. An embed that is still loading must not take it from its host.
+    let course = &model.course;
+    let lesson = course.lesson.as_ref().map(|it| it.number);
+    let attempt = course
+        .attempt
+        .as_ref()
+        .map(|it| (it.board.key(), it.takes_moves()));
+    let is_embedded = model.ui.embedded;
+    use_effect_with((lesson, attempt), move |(_, attempt)| {
+        let is_kept = dom::focused().is_some_and(|it| it.id() == MAIN_BUTTON) && attempt.is_none();
+        let is_active =
+            !is_embedded || dom::document().is_some_and(|it| it.has_focus() == Ok(true));
+        if is_active && !is_kept {
+            dom::focus(if attempt.is_some() {
+                "challenge"
+            } else {
+                "lesson"
+            });
+        }
+    });
     let inside = match (&model.course.lesson, &model.course.attempt) {
         (Some(progress), _) => bar::lesson_bar(props, &model, progress),
         (_, Some(attempt)) => challenge::bar(&props.handle, &model, attempt),

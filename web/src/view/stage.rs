@@ -105,7 +105,7 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
 
 /// What has just happened. The name of the node has the colour of its term.
 fn headline(handle: &ModelHandle, model: &Model) -> Html {
-    if (model.course.learning || model.ui.embedded) && model.broken_guarantee().is_none() {
+    if model.course.learning && model.broken_guarantee().is_none() {
         return notices::aside(model).unwrap_or_default();
     }
     let (words, headline) = (&model.words, model.headline());

@@ -23,6 +23,7 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
         None => said,
     };
     match intervention {
+        SimAction::Unplug(id) => node("did-unplug", id),
         SimAction::Kill(id) | SimAction::Crash { node: id, .. } => node("did-kill", id),
         SimAction::Restart(id) => node("did-restart", id),
         SimAction::Pause(id) => node("did-pause", id),

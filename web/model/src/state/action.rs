@@ -151,6 +151,8 @@ pub enum Travel {
     Start,
     Newest,
     To(Span),
+    /// Like `To`, but the next action lets time run again, unless the visitor has paused it.
+    Scrub(Span),
     ToEvent(u64),
     /// Goes to a time at which a message was under way, and selects the message.
     ToFlight(FlightId, Span),

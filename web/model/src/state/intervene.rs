@@ -133,7 +133,9 @@ impl Model {
                 }
                 split
             }
-            Intervene::KillLeader => one(leader.map(SimAction::Kill)),
+            // A lesson waits for the very action that its script names.
+            Intervene::KillLeader if self.course.learning => one(leader.map(SimAction::Kill)),
+            Intervene::KillLeader => one(leader.map(SimAction::Unplug)),
             Intervene::Recover => [self.giving_up(), self.repairs()].concat(),
             Intervene::IsolateLeader => one(leader.map(SimAction::Isolate)),
             Intervene::Loss(per_mille) => {

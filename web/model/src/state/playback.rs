@@ -27,8 +27,9 @@ pub struct Playback {
     /// The part of a microsecond that the last frame left over, in virtual time.
     rest: f64,
     pub until: Until,
-    /// Whether time stops while there are two leaders, and whether it has stopped there.
+    /// Whether time stops while there are two leaders.
     pub(super) stops_at_two_leaders: bool,
+    /// Whether the page has stopped time, rather than the visitor.
     pub(super) is_held: bool,
 }
 
@@ -67,9 +68,10 @@ impl Playback {
         self.speed = speed.clamp(*SPEEDS.start(), *SPEEDS.end());
     }
 
-    /// Stops time at the moment with two leaders, until the visitor acts.
+    /// Stops time until the visitor acts. The visitor's own pause lasts beyond that.
     pub(super) const fn hold(&mut self) {
-        (self.stops_at_two_leaders, self.is_held, self.playing) = (false, true, false);
+        self.is_held |= self.playing;
+        self.playing = false;
     }
 
     /// Forgets what belongs to the old run.

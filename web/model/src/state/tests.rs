@@ -93,10 +93,7 @@ fn a_shared_run_is_reproduced_with_its_hash() {
     model.seek(Span::from_ms(2_500));
     let shared = model.shared_run();
     let other = opened(&shared.fragment());
-    assert_eq!(
-        other.ui.notice,
-        Some(Notice::Reproduced(model.sim().digest()))
-    );
+    assert_eq!((other.digest(), &other.ui.notice), (model.digest(), &None));
     let text: Vec<_> = other
         .console_lines()
         .into_iter()
@@ -406,4 +403,30 @@ fn a_znode_is_deleted_with_all_below_it() {
     let kept = tree.get("/ab").expect("it only has the same letters");
     let rights = otterkeeper_sim::service::acl::text(&tree.acl_of(kept));
     assert_eq!(rights, "world:anyone:cdrwa");
+}
+
+#[test]
+fn an_action_resumes_time_unless_the_visitor_paused() {
+    let split = || {
+        let mut model = led();
+        model.update(Intervene::SplitNetwork);
+        model.update(Travel::Play(true));
+        model
+    };
+    let mut reader = opened(&split().shared_run().fragment());
+    assert!(!reader.playback.playing);
+    reader.update(Intervene::Recover);
+    assert!(reader.playback.playing);
+
+    for stop in [Travel::Undo, Travel::Scrub(Span::from_ms(300))] {
+        for plays in [true, false] {
+            let mut model = split();
+            model.update(Travel::Play(plays));
+            model.update(stop.clone());
+            model.update(Travel::Speed(-2));
+            assert!(!model.playback.playing);
+            model.update(Client::Write(None));
+            assert_eq!(model.playback.playing, plays);
+        }
+    }
 }

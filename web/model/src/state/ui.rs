@@ -17,7 +17,9 @@ pub struct UiState {
     pub more: bool,
     /// Whether the page has its narrow layout.
     pub narrow: bool,
-    /// Whether the page is embedded in another one and shows only the stage and the play bar.
+    /// The width of the window, in pixels.
+    pub width: usize,
+    /// Whether the page is embedded in another one, and so has no header.
     pub embedded: bool,
     /// The document that is shown instead of the cluster.
     pub sheet: Option<Sheet>,

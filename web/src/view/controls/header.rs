@@ -19,6 +19,16 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
     let is_open = use_state(|| false);
     let model = props.handle.read();
     let words = &model.words;
+    if model.ui.embedded {
+        let href = if model.course.learning {
+            address::place(&model)
+        } else {
+            address::unembedded(&address::fragment())
+        };
+        return html! {
+            <header class="embed" data-testid="embed"><a {href} target="_blank" rel="noopener" data-testid="whole">{ words.get("embed-open") }</a></header>
+        };
+    }
     let is_real = model.is_real();
     let home = if model.dev.is_some() {
         address::REAL
@@ -93,11 +103,7 @@ fn places(props: &PanelProps, model: &Model, real: Option<&'static str>) -> Html
         });
         html! { <button data-testid={id} aria-current={current(is_here && real.is_none())} {onclick}>{ words.get(key) }</button> }
     };
-    let (learns, breaks, tree) = (
-        model.course.learning,
-        model.course.rules_first,
-        model.shows_tree(),
-    );
+    let (learns, tree) = (model.course.learning, model.shows_tree());
     let own = match real {
         Some(href) => {
             let browses = address::fragment().starts_with("#/znodes");
@@ -108,17 +114,18 @@ fn places(props: &PanelProps, model: &Model, real: Option<&'static str>) -> Html
         }
     };
     html! {
-        <>{ own }{ place("learn", "learn", learns && !breaks, Learn::List { rules: false }) }{ place("rules", "rules", learns && breaks, Learn::List { rules: true }) }</>
+        <>{ own }{ place("learn", "learn", learns, Learn::List { rules: false }) }</>
     }
 }
 
 fn of_simulation(props: &PanelProps, model: &Model) -> Html {
     let (words, handle) = (&model.words, props.handle.clone());
+    let has_tools = model.ui.more || model.recorded.is_some();
     html! {
         <>
-            { for (!props.narrow).then(|| html! { <ExportMenu ..props.clone() /> }) }
+            { for (!props.narrow && has_tools).then(|| html! { <ExportMenu ..props.clone() /> }) }
             <button class="btn share" data-testid="share" aria-label={words.get("share")} disabled={model.recorded.is_some()} onclick={move |_| share::share(&handle)}>{ icon(icon::LINK) }<span>{ words.get("share") }</span></button>
-            <button class="btn icon quiet wide-only" aria-label={words.get("help")} title={words.get("help")} data-testid="help" onclick={props.handle.on(Ui::Help(true))}>{ "?" }</button>
+            { for has_tools.then(|| html! { <button class="btn icon quiet wide-only" aria-label={words.get("help")} title={words.get("help")} data-testid="help" onclick={props.handle.on(Ui::Help(true))}>{ "?" }</button> }) }
         </>
     }
 }

@@ -9,19 +9,20 @@ use yew::prelude::*;
 
 use crate::browser::dom::{self, element};
 use crate::model_handle::PanelProps;
+use crate::view::controls::dock::undo;
 use crate::view::widgets::icon::{self, icon};
 
 /// The width of the time line.
 const WIDTH: f64 = 996.0;
 /// The limit of marks.
 const MARKS: usize = 300;
+/// How many presses of an arrow key cross the time line.
+const STEPS: u64 = 50;
 
 #[component]
 pub(crate) fn Time(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let words = &model.words;
-    let now = model.run.now().0;
-    let end = model.run.current().end.0.max(now).max(1);
     let button = |id: &'static str, path: &'static str, action: Travel, class: &'static str| {
         let name = words.get(id);
         html! { <button key={id} class={classes!("btn", "icon", class)} data-testid={id} aria-label={name.clone()} title={name} onclick={props.handle.on(action)}>{ icon(path) }</button> }
@@ -32,26 +33,6 @@ pub(crate) fn Time(props: &PanelProps) -> Html {
             if let Some(speed) = dom::input(&event).and_then(|text| text.parse().ok()) {
                 handle.act(Travel::Speed(speed));
             }
-        })
-    };
-    let seek = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: PointerEvent| {
-            // The current target of the event is the root of the page, because Yew listens there.
-            let Some(track) = element("track") else {
-                return;
-            };
-            if event.type_() == "pointerdown" {
-                let _ = track.set_pointer_capture(event.pointer_id());
-            } else if event.buttons() == 0 {
-                return;
-            }
-            let area = track.get_bounding_client_rect();
-            let part = ((f64::from(event.client_x()) - area.left()) / area.width().max(1.0))
-                .clamp(0.0, 1.0);
-            let end = handle.read().run.current().end.0;
-            handle.act(Travel::Play(false));
-            handle.act(Travel::To(Span((end as f64 * part) as u64)));
         })
     };
     let play = words.get(if model.playback.playing {
@@ -75,17 +56,85 @@ pub(crate) fn Time(props: &PanelProps) -> Html {
                 <output>{ speed_name(model.playback.speed) }</output>
             </label>
             <button class={classes!("btn", model.playback.auto_speed.then_some("on"))} data-testid="auto-speed" aria-pressed={model.playback.auto_speed.to_string()} title={words.get("speed-auto-what")} onclick={props.handle.on(Travel::ToggleAutoSpeed)}>{ words.get("speed-auto") }</button>
-            <div class="track" id="track" data-testid="timeline" role="slider" tabindex="0" aria-label={words.get("timeline")} aria-valuemin="0" aria-valuemax={(end / 1_000).to_string()}
-                aria-valuenow={(now / 1_000).to_string()} aria-valuetext={seconds(now)} onpointerdown={seek.clone()} onpointermove={seek}>
-                <svg viewBox="0 0 1000 34" preserveAspectRatio="none" aria-hidden="true">
-                    <path class="rail" d="M2 17H998" /><path class="run" id="rail-run" />
-                    { marks(&model, end) }
-                    <path class="mk flag" d={flags(&model, end)} />
-                </svg>
-                <span class="head" id="head"></span>
-            </div>
+            { track(props, &model) }
             <button class={classes!("btn", "icon", model.diagram.open.then_some("on"))} data-testid="diagram" aria-pressed={model.diagram.open.to_string()} aria-label={words.get("diagram")} title={words.get("diagram")} aria-keyshortcuts="V" onclick={props.handle.on(Lanes::Toggle)}>{ icon(icon::LANES) }</button>
             <output class="clock" id="clock" data-testid="clock" aria-live="off"></output>
+        </div>
+    }
+}
+
+/// The short form of the play bar, in a corner of the first screen.
+#[component]
+pub(crate) fn Corner(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let (words, playback) = (&model.words, &model.playback);
+    let (name, path) = if playback.playing {
+        ("pause", icon::PAUSE)
+    } else {
+        ("play", icon::PLAY)
+    };
+    let handle = props.handle.clone();
+    let onchange = move |event: Event| {
+        let speed = dom::input(&event).and_then(|text| text.parse().ok());
+        handle.act(speed.map_or(Travel::ToggleAutoSpeed, Travel::Speed));
+    };
+    let fixed = Some(playback.speed).filter(|_| !playback.auto_speed);
+    let speeds = SPEEDS.map(|speed| html! { <option value={speed.to_string()} selected={fixed == Some(speed)}>{ speed_name(speed) }</option> });
+    html! {
+        <>
+            <div class="when">{ track(props, &model) }<output class="clock" id="clock" data-testid="clock" aria-live="off"></output></div>
+            <select data-testid="speed-menu" aria-label={words.get("speed")} title={words.get("speed")} {onchange}>
+                <option value="auto" selected={fixed.is_none()}>{ words.get("speed-menu-auto") }</option>{ for speeds }
+            </select>
+            { undo(&props.handle, &model) }
+            <button class="btn icon" data-testid="play" aria-label={words.get(name)} title={words.get(name)} aria-pressed={playback.playing.to_string()} onclick={props.handle.on(Travel::TogglePlay)}>{ icon(path) }</button>
+        </>
+    }
+}
+
+/// The slider for time.
+fn track(props: &PanelProps, model: &Model) -> Html {
+    let now = model.run.now().0;
+    let end = model.run.current().end.0.max(now).max(1);
+    let seek = {
+        let handle = props.handle.clone();
+        Callback::from(move |event: PointerEvent| {
+            // The current target of the event is the root of the page, because Yew listens there.
+            let Some(track) = element("track") else {
+                return;
+            };
+            if event.type_() == "pointerdown" {
+                let _ = track.set_pointer_capture(event.pointer_id());
+            } else if event.buttons() == 0 {
+                return;
+            }
+            let area = track.get_bounding_client_rect();
+            let part = ((f64::from(event.client_x()) - area.left()) / area.width().max(1.0))
+                .clamp(0.0, 1.0);
+            let end = handle.read().run.current().end.0;
+            handle.act(Travel::Scrub(Span((end as f64 * part) as u64)));
+        })
+    };
+    let handle = props.handle.clone();
+    let onkeydown = move |event: KeyboardEvent| {
+        let now = handle.read().run.now().0;
+        let to = match &*event.key() {
+            "ArrowLeft" => now.saturating_sub(end / STEPS),
+            "ArrowRight" => end.min(now + end / STEPS),
+            _ => return,
+        };
+        dom::consume(&event);
+        handle.act(Travel::Scrub(Span(to)));
+    };
+    html! {
+        <div class="track" id="track" data-testid="timeline" role="slider" tabindex="0" aria-label={model.words.get("timeline")} aria-valuemin="0" aria-valuemax={(end / 1_000).to_string()}
+            aria-valuenow={(now / 1_000).to_string()} aria-valuetext={seconds(now)} onpointerdown={seek.clone()} onpointermove={seek} {onkeydown}>
+            <svg viewBox="0 0 1000 34" preserveAspectRatio="none" aria-hidden="true">
+                <path class="rail" d="M2 17H998" /><path class="run" id="rail-run" />
+                { marks(model, end) }
+                <path class="mk flag" d={flags(model, end)} />
+            </svg>
+            <span class="head" id="head"></span>
         </div>
     }
 }

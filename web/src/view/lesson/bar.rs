@@ -33,7 +33,7 @@ pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonPro
         Phase::Lost => "lost",
     };
     html! {
-        <div class="lesson-bar" data-testid="lesson-step" data-step={progress.current().name.clone()} data-screen={progress.screen().name}
+        <div class="lesson-bar" id="lesson" tabindex="-1" data-testid="lesson-step" data-step={progress.current().name.clone()} data-screen={progress.screen().name}
             data-state={state} data-done={(progress.is_step_done() && phase == Phase::Done).to_string()}>
             <div class="where"><span>{ number.unwrap_or_default() }</span><h2>{ words.get(&progress.key()) }</h2>{ steps(props, model, progress) }</div>
             <div class="saying"><div aria-live="polite">{ text }</div>{ below(props, model, progress) }</div>

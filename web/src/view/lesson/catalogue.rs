@@ -79,6 +79,7 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
         <main class="catalogue" data-testid="catalogue">
             <div class="welcome">
                 <h2>{ words.get("lesson-choose") }</h2>
+                <p>{ words.get("learn-problem") }</p>
                 <p>{ words.with("learn-progress", &[("n", finished.into())]) }{ " " }<a href="#/teach" data-testid="teach">{ words.get("teach") }</a></p>
             </div>
             { for shelves }

@@ -38,6 +38,7 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
             .is_out_of_moves()
             .then(|| words.get("challenge-over"))
     };
+    let root = if model.ui.embedded { "#/embed" } else { "#" };
     let link = |id: &'static str, action: Action, is_off: bool| {
         html! { <button data-testid={id} disabled={is_off} onclick={handle.on(action)}>{ words.get(id) }</button> }
     };
@@ -53,7 +54,7 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
                 { link("tool-undo", Travel::Undo.into(), count == 0) }
                 { link("challenge-again", Game::Challenge(board.name().into()).into(), count == 0) }
                 <button data-testid="challenge-hint" aria-pressed={attempt.shows_hint.to_string()} disabled={attempt.is_solved()} onclick={handle.on(Game::ToggleHint)}>{ words.get("challenge-hint") }</button>
-                <a data-testid="challenge-solution" href={format!("#/challenge/{}/{SOLUTION}", board.name())}>{ words.get("challenge-solution") }</a>
+                <a data-testid="challenge-solution" href={format!("{root}/challenge/{}/{SOLUTION}", board.name())}>{ words.get("challenge-solution") }</a>
                 { link("challenge-list", Learn::List { rules: false }.into(), false) }
             </div>
         </div>

@@ -6,8 +6,10 @@ use yew::prelude::*;
 use crate::model_handle::{PanelProps, Part};
 use crate::view::controls::header::Header;
 use crate::view::controls::help::Help;
+use crate::view::controls::play_bar::Time;
 use crate::view::lesson::Lesson;
 use crate::view::panels::logs::Logs;
+use crate::view::panels::spacetime::SpaceTime;
 use crate::view::stage::Stage;
 use crate::view::stage::menu::menu;
 
@@ -19,7 +21,7 @@ pub(crate) fn is_open(model: &Model) -> bool {
                 .course
                 .lesson
                 .as_ref()
-                .is_some_and(|one| !one.lesson.rule)
+                .is_some_and(|one| !one.lesson.rule || model.ui.embedded)
 }
 
 /// `card` describes the selected link or message, and `spoken` is the latest event, for screen readers.
@@ -30,16 +32,22 @@ pub(crate) fn classroom(
     spoken: &str,
 ) -> Html {
     let progress = model.course.lesson.as_ref();
-    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs)
+    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs || one.lesson.rule)
         || matches!(model.look(), Some("logs" | "terms" | "links"));
     let logs = shows_logs.then(|| html! { <Logs ..of(Part::Logs) /> });
+    // An embedded lesson without its text is a figure, which plays by itself.
+    let bar = if progress.is_some() && model.course.plays_on {
+        html! { <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div> }
+    } else {
+        html! { <Lesson ..of(Part::Story) /> }
+    };
     html! {
         <div key="classroom" class="page classroom" lang={model.words.lang.tag()} data-testid="classroom">
             <Header ..of(Part::Frame) />
             <main>
                 <div class="centre"><Stage ..of(Part::Stage) />{ for card.filter(|_| progress.is_some()) }{ menu(&of(Part::Stage).handle, model) }</div>
                 { logs.unwrap_or_default() }
-                <Lesson ..of(Part::Story) />
+                { bar }
             </main>
             <Help ..of(Part::Frame) />
             <p class="sr" aria-live="polite">{ spoken }</p>

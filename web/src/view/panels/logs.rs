@@ -26,6 +26,11 @@ struct RowProps {
 pub(crate) fn Logs(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let (words, table) = (&model.words, model.log_table());
+    let legend = table
+        .rows
+        .iter()
+        .any(|row| row.edge.is_some())
+        .then(|| html! { <span class="edge-key">{ words.get("logs-edge") }</span> });
     let rows = table.rows.into_iter().map(|row| {
         let (id, member) = (row.node, model.cluster().member(row.node));
         let form = member.map_or("down", |member| form(member.role));
@@ -35,9 +40,7 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
             form,
             role: match member {
                 Some(_) if model.cluster().is_paused(id) => words.get("role-paused"),
-                Some(_) if form == "leader" && model.leader() != Some(id) => {
-                    words.get("role-old-leader")
-                }
+                Some(_) if model.is_old_leader(id) => words.get("role-old-leader"),
                 Some(member) => sentence::role(words, member.role),
                 None => words.get("role-down"),
             },
@@ -49,12 +52,16 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
     let pager = |by: i64, key: &str, path: &'static str, disabled: bool| {
         html! { <button class="tiny" {disabled} aria-label={words.get(key)} title={words.get(key)} onclick={props.handle.on(Ui::ScrollLog(by))}>{ icon(path) }</button> }
     };
-    let head = (!table.is_brief).then(|| html! {
-        <thead><tr>
-            <th class="pager">{ pager(4, "log-older", icon::BACK, !table.has_older) }{ pager(-4, "log-newer", icon::NEXT, !table.has_newer) }{ words.get("log") }</th>
-            { for table.columns.iter().map(|index| html! { <th scope="col">{ index }</th> }) }
-        </tr></thead>
+    let pagers = (!table.is_brief).then(|| html! {
+        <>{ pager(4, "log-older", icon::BACK, !table.has_older) }{ pager(-4, "log-newer", icon::NEXT, !table.has_newer) }</>
     });
+    let head = html! {
+        <thead><tr>
+            <th class={(!table.is_brief).then_some("pager")}>{ for pagers }{ words.get("log-index") }</th>
+            { for table.columns.iter().map(|index| html! { <th scope="col">{ index }</th> }) }
+            { for (table.discarded > 0).then(|| html! { <th scope="col" colspan={table.discarded.to_string()}>{ words.get("log-discarded") }</th> }) }
+        </tr></thead>
+    };
     let contents = if model.lists_no_ops() {
         "logs-no-ops"
     } else if table.columns.is_empty()
@@ -67,13 +74,13 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
         "logs-writes"
     };
     let title = table.is_brief.then(|| html! {
-        <h2>{ words.get("logs") }<span>{ words.get(contents) }</span>
+        <h2>{ words.get("logs") }<span>{ words.get(contents) }</span>{ for legend }
             { for (!model.course.learning).then(|| html! { <button class="link" data-testid="all-entries" onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("logs-all") }</button> }) }
         </h2>
     });
     html! {
         <section class={classes!("logs", table.is_brief.then_some("brief"), table.has_older.then_some("has-older"))} aria-label={words.get("logs")}>
-            { for title }<table>{ for head }<tbody>{ for rows }</tbody></table>
+            { for title }<table>{ head }<tbody>{ for rows }</tbody></table>
         </section>
     }
 }

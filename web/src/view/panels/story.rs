@@ -190,9 +190,10 @@ fn term(event: &SimEvent) -> Option<String> {
     }
 }
 
-/// The newest important event as a sentence, with its number, for screen readers.
+/// What screen readers say: the headline, or in a lesson the newest important event and its number.
 pub(crate) fn spoken(model: &Model) -> Option<(u64, String)> {
-    if model.shown_dev().is_some() {
+    let tells_news = model.is_simulated() && !model.course.learning && !model.shows_tree();
+    if tells_news || model.shown_dev().is_some() {
         return Some((0, model.headline().text));
     }
     let event = model

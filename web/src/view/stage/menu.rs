@@ -5,6 +5,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Action, Client, Game, Intervene, Model, Ui};
+use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
 use crate::browser::dom::{self, element};
@@ -99,12 +100,31 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         .map_or_else(|| beside_card(&anchor), |id| place(model, id))
         .unzip();
     html! {
-        <div class={classes!("node-menu", class)} id="menu" role="menu" tabindex="-1" aria-label={title.clone()} {style}>
-            <h3>{ title }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
-            { items }
-            { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary>{ for rest.into_iter().map(button) }</details> }) }
+        <div class={classes!("node-menu", class)} id="menu" role="dialog" tabindex="-1" aria-label={title.clone()} {style} onkeydown={|event| { move_focus(&event); }}>
+            <h3>{ title.clone() }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
+            <div role="menu" aria-label={title}>{ items }</div>
+            { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary><div role="menu" aria-label={words.get("menu-more")}>{ for rest.into_iter().map(button) }</div></details> }) }
         </div>
     }
+}
+
+/// Moves through the items with the keys that would otherwise select another node, or seek.
+fn move_focus(event: &KeyboardEvent) -> Option<()> {
+    let items = "#menu > div > button, #menu summary, #menu [open] button";
+    let items = dom::document()?.query_selector_all(items).ok()?;
+    let last = items.length().checked_sub(1)?;
+    let focused = dom::focused().map(Into::into);
+    let place = (0..=last).find(|place| items.item(*place) == focused);
+    let next = match &*event.key() {
+        "ArrowDown" => place.filter(|it| *it < last).map_or(0, |it| it + 1),
+        "ArrowUp" => place.and_then(|it| it.checked_sub(1)).unwrap_or(last),
+        "Home" => 0,
+        "End" => last,
+        _ => return None,
+    };
+    dom::consume(event);
+    dom::call(&items.item(next)?.into(), "focus", &JsValue::UNDEFINED);
+    Some(())
 }
 
 fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {

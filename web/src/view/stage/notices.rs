@@ -102,7 +102,6 @@ pub(crate) fn notice(handle: &ModelHandle, model: &Model) -> Html {
     };
     let hash = |hash: &u64| format!("{hash:016x}");
     let text = match notice {
-        Notice::Reproduced(ours) => words.with("notice-reproduced", &[("hash", hash(ours).into())]),
         Notice::Differs { theirs, ours, core } => {
             let key = if *core {
                 "notice-differs"

@@ -93,8 +93,7 @@ impl OtterProps {
             spot,
             form: member.map_or("down", |member| form(member.role)),
             is_frozen: member.is_some() && cluster.is_paused(id),
-            is_outdated: member.is_some_and(|it| it.role == Role::Leader)
-                && model.leader() != Some(id),
+            is_outdated: model.is_old_leader(id),
             term: member.map_or(stored_term, |member| member.term.0),
             commit: member.map_or(0, |member| member.commit.0),
             applied: member.map_or(0, |member| member.applied.0),

@@ -67,6 +67,7 @@ fn other_solutions_count_and_near_misses_do_not() {
         ("stale-read", "read.write", false),
         ("stale-read", "write.isolate-1.read", false),
         ("two-holders", "freeze-a.store-a.store-b.wake-a", true),
+        ("two-holders", "freeze-a.store-b.store-a.wake-a", true),
         ("two-holders", "store-a.kill-a.store-b", false),
         ("standstill", eight_cuts, true),
         ("standstill", "cut-1-2.cut-1-3.cut-1-4", false),

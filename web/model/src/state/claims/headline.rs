@@ -33,14 +33,35 @@ pub struct Headline {
 impl Model {
     /// A leader whose term is over, if it does not know that yet.
     pub fn old_leader(&self) -> Option<NodeId> {
-        let (cluster, leader) = (self.cluster(), self.leader());
-        let leads = |id: &NodeId| {
-            cluster
-                .member(*id)
-                .is_some_and(|it| it.role == Role::Leader)
+        let mut ids = self.cluster().members().into_iter();
+        ids.find(|id| self.is_old_leader(*id))
+    }
+
+    /// Whether a node leads an earlier term than another. Of two in one term, neither is old.
+    pub fn is_old_leader(&self, id: NodeId) -> bool {
+        let cluster = self.cluster();
+        let newest = || Some(cluster.member(self.leader()?)?.term);
+        let member = cluster.member(id);
+        member.is_some_and(|it| it.role == Role::Leader && Some(it.term) < newest())
+    }
+
+    /// Whether several candidates share the newest term's votes so that none of them can win.
+    fn is_vote_split(&self) -> bool {
+        let cluster = self.cluster();
+        let voters = together(cluster).into_iter();
+        let voters = Vec::from_iter(voters.filter_map(|id| cluster.member(id)));
+        let term = voters.iter().map(|it| it.term).max();
+        let current = voters.iter().filter(|it| Some(it.term) == term);
+        let votes = Vec::from_iter(current.clone().filter_map(|it| it.voted_for));
+        // A voter that is out of reach now may have voted before.
+        let is_whole = self.islands().len() == 1;
+        let undecided = voters.len() - votes.len();
+        let can_win = |id: &NodeId| {
+            let own = votes.iter().filter(|it| *it == id).count();
+            2 * (own + undecided) > self.voters().len()
         };
-        let mut ids = cluster.members().into_iter();
-        ids.find(|id| Some(*id) != leader && leads(id))
+        let candidates = current.filter(|it| it.role == Role::Candidate).count();
+        is_whole && candidates > 1 && !votes.iter().any(can_win)
     }
 
     /// Whether there are two leaders, and the picture will not get better: the new one has confirmed a write, or the old
@@ -140,6 +161,7 @@ impl Model {
             _ if 2 * reach.len() <= all => {
                 ("news-no-majority", None, "news-too-few", Some(Move::Heal))
             }
+            None if self.is_vote_split() => ("news-tie", None, "news-tie-why", None),
             None => match chronicle.cause {
                 Some((Deed::Killed(id), _)) => ("news-down", Some(id), "news-voting", None),
                 _ => ("news-no-leader", None, "news-voting", None),
@@ -209,13 +231,14 @@ impl Model {
             Some(_) => Move::Write,
         };
         let demo = dev.and_then(|dev| dev.demo.as_ref());
-        let measured = demo.and_then(|demo| demo.lost.zip(demo.gap_ms));
+        let measured = demo.and_then(|demo| Some((demo.lost?, demo.gap_ms)));
         let kept = self
             .held_by(leader)
             .filter(|value| self.last_confirmed().as_ref() == Some(value));
         let detail = match (chronicle.last, measured) {
             (None, _) if dev.is_some() => "news-real",
             (None, _) => "news-simulated",
+            (_, Some((0, None))) => "news-all-there",
             (_, Some((0, _))) => "news-none-lost",
             (_, Some(_)) => "news-lost",
             _ if kept.is_some() && dev.is_none() => "news-kept",
@@ -235,7 +258,7 @@ impl Model {
             ("node", leader.0.into()),
             ("all", (cluster.members().len() as u64).into()),
             ("ms", took.unwrap_or_default().into()),
-            ("gap", gap.into()),
+            ("gap", gap.unwrap_or_default().into()),
             ("lost", Word::Count(lost)),
             ("value", value.into()),
         ];

@@ -1,4 +1,4 @@
-//! The table of the logs. Its brief form has only the writes of clients, grouped by island.
+//! The table of the logs. Its brief form has only writes and conflicts, grouped by island.
 
 use otterkeeper_sim::base::id::{Index, LogId, NodeId};
 use otterkeeper_sim::raft::message::{Entry, Payload};
@@ -10,10 +10,16 @@ use crate::state::{Copies, Model};
 
 /// The number of columns in the full form.
 const COLUMNS: u64 = 8;
+/// A wider window than this gives the brief form more columns, in pixels.
+const USUAL_WIDTH: usize = 1_280;
+const WIDTH_PER_COLUMN: usize = 400;
 
 pub struct LogTable {
     pub is_brief: bool,
+    /// The index of each column.
     pub columns: Vec<u64>,
+    /// How many more columns follow, for discarded entries.
+    pub discarded: usize,
     pub has_older: bool,
     pub has_newer: bool,
     pub rows: Vec<LogRow>,
@@ -23,7 +29,7 @@ pub struct LogTable {
 pub struct LogRow {
     pub node: NodeId,
     pub cells: Vec<Cell>,
-    /// The position of the cell at the node's commit index.
+    /// The position of the last cell up to the node's commit index.
     pub edge: Option<usize>,
     /// In the first row of an island: its newest write, and its number of rows.
     pub caption: Option<(Copies, usize)>,
@@ -57,7 +63,9 @@ impl Model {
             .map(|id| self.log_ends(*id).0.0)
             .max()
             .unwrap_or(0);
-        if !self.ui.more || self.course.attempt.is_some() {
+        // An exercise's damage may be to any entry, such as one that opens a session.
+        let is_exercise = self.course.lesson.as_ref().is_some_and(|it| it.lesson.rule);
+        if !self.ui.more && !is_exercise || self.course.attempt.is_some() {
             return self.brief_table(last);
         }
         let furthest = last.saturating_sub(COLUMNS);
@@ -80,6 +88,7 @@ impl Model {
         };
         LogTable {
             is_brief: false,
+            discarded: 0,
             rows: members.into_iter().map(row).collect(),
             columns,
             has_older: back < furthest,
@@ -97,51 +106,64 @@ impl Model {
             4
         } else {
             6
-        };
+        } + self.ui.width.saturating_sub(USUAL_WIDTH) / WIDTH_PER_COLUMN;
         let discarded = |node: NodeId| {
             let all = self.logs.discarded.iter();
             let is_write = |entry| command::is_write(&command::label(entry));
             let own = all.filter(move |it| it.node == node && is_write(&it.entry));
-            own.take(2).map(|it| cell_of(&it.entry, Fate::Discarded))
+            own.take(2).map(|it| &it.entry)
         };
         let extra = members
             .iter()
             .map(|id| discarded(*id).count())
             .max()
             .unwrap_or(0);
-        let is_listed = |node, index| self.entry(node, Index(index)).map(|it| self.is_listed(it));
-        let newest = (last.saturating_sub(TAIL) + 1..=last).rev();
-        let mut listed = newest.filter(|index| {
+        let entries = |index| {
             members
                 .iter()
-                .any(|id| is_listed(*id, *index) == Some(true))
-        });
-        let mut columns: Vec<u64> = listed.by_ref().take(room - extra).collect();
+                .filter_map(move |id| self.entry(*id, Index(index)))
+        };
+        let tail = last.saturating_sub(TAIL) + 1..=last;
+        // Where the logs part, or parted until a node discarded its entries.
+        let differs = |index: &u64| {
+            entries(*index)
+                .zip(entries(*index).skip(1))
+                .any(|(a, b)| a.id != b.id)
+        };
+        let lost = members.iter().flat_map(|id| discarded(*id));
+        let conflict = tail
+            .clone()
+            .find(differs)
+            .or(lost.map(|it| it.id.index.0).min());
+        let is_listed = |index: &u64| entries(*index).any(|it| self.is_listed(it));
+        let mut listed = tail
+            .rev()
+            .filter(is_listed)
+            .filter(|it| Some(*it) != conflict);
+        let wanted = conflict.into_iter().chain(listed.by_ref());
+        let mut columns = Vec::from_iter(wanted.take((room - extra).max(2)));
         let has_older = listed.next().is_some();
-        columns.reverse();
+        columns.sort_unstable();
         let mut rows = Vec::new();
         for island in &islands {
             let newest = self.newest_write(island).filter(|_| has_captions);
             let mut caption = newest.map(|copies| (copies, island.len()));
             for &node in island {
-                // Where one node has a write, another may have an entry of its own leader.
-                let own = columns
-                    .iter()
-                    .filter(|index| is_listed(node, **index) != Some(false));
-                let cells = own.map(|index| self.cell(node, Index(*index)));
-                let mut cells: Vec<Cell> = cells.filter(|cell| *cell != Cell::Empty).collect();
-                cells.extend(discarded(node));
+                let mut indexes = columns.iter().copied().map(Index);
+                let mut cells = Vec::from_iter(indexes.clone().map(|it| self.cell(node, it)));
+                cells.extend(discarded(node).map(|it| cell_of(it, Fate::Discarded)));
                 cells.resize(columns.len() + extra, Cell::Empty);
                 rows.push(LogRow {
                     node,
                     cells,
-                    edge: None,
+                    edge: indexes.rposition(|it| self.knows_committed(node, it)),
                     caption: caption.take(),
                 });
             }
         }
         LogTable {
             is_brief: true,
+            discarded: extra,
             columns,
             has_older,
             has_newer: false,

@@ -70,7 +70,7 @@ impl Chronicle {
             self.elected(term, node, at);
         } else if let EventDetail::Intervened(intervention) = &event.what {
             match intervention {
-                SimAction::Kill(id) => self.done(Deed::Killed(*id), at),
+                SimAction::Kill(id) | SimAction::Unplug(id) => self.done(Deed::Killed(*id), at),
                 SimAction::Pause(id) => self.done(Deed::Froze(*id), at),
                 SimAction::Cut { .. } | SimAction::Isolate(_) => self.done(Deed::Cut, at),
                 SimAction::HealAll

@@ -52,8 +52,14 @@ impl Model {
             // The ZooKeeper stage shows the session's ring running out.
             None if self.awaits_session() && self.shows_tree() => NOTHING,
             None if self.awaits_session() => SESSION,
+            // At this speed, a round of heartbeats refills the rings about once a second.
+            None if self.shows_heartbeats() => TIMERS,
             None => (TIMERS + (self.playback.calm_us / CALM_US) as i32).min(NOTHING),
         });
+    }
+
+    fn shows_heartbeats(&self) -> bool {
+        !self.course.learning && !self.shows_tree() && self.leader().is_some()
     }
 
     /// The speed at which the present events can be seen; `None` if there is nothing to see.
@@ -101,7 +107,10 @@ impl Model {
             // No election timers are in sight here, or they take minutes.
             return seen;
         }
-        let waits = || can_elect && voters.iter().any(|id| self.misses_its_leader(*id));
+        // The rings drain at one speed from the moment that the leader is gone.
+        let is_leaderless = !self.course.learning && self.leader().is_none();
+        let misses = |id: &NodeId| is_leaderless || self.misses_its_leader(*id);
+        let waits = || can_elect && voters.iter().any(misses);
         seen.or_else(|| waits().then(|| TIMERS + self.lost_rounds()))
     }
 
@@ -135,5 +144,57 @@ impl Model {
         let leader = self.leader();
         let sessions = leader.into_iter().flat_map(|id| cluster.sessions(id));
         sessions.map(|session| session.id).any(is_silent)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::i18n::Lang;
+    use crate::state::{Intervene, NODES, SEED};
+
+    const FRAME_MS: u64 = 20;
+
+    fn watch(model: &mut Model, ms: u64) {
+        (0..ms / FRAME_MS).for_each(|_| model.frame(FRAME_MS as f64));
+    }
+
+    #[test]
+    fn an_idle_leader_sends_about_one_round_of_heartbeats_a_second() {
+        let mut model = Model::new(NODES, SEED, Lang::En);
+        watch(&mut model, 20_000);
+        let from = model.run.now();
+        watch(&mut model, 10_000);
+        let rounds = (model.run.now().0 - from.0) / model.sim().settings().node.heartbeat.0;
+        assert!((8..=13).contains(&rounds), "{rounds} in ten seconds");
+    }
+
+    #[test]
+    fn the_election_after_a_kill_can_be_followed() {
+        let (mut in_time, mut first_wins, mut alone, mut ties) = (0, 0, 0, 0);
+        for seed in 0..100 {
+            let mut model = Model::new(NODES, seed, Lang::En);
+            watch(&mut model, 25_000 + seed * FRAME_MS);
+            let known = model.run.journal().len();
+            model.update(Intervene::KillLeader);
+            let (mut ms, mut is_tie) = (0, false);
+            while model.leader().is_none() && ms < 60_000 {
+                watch(&mut model, FRAME_MS);
+                ms += FRAME_MS;
+                is_tie |= model.headline().text.contains("vote is split");
+            }
+            let roles = model
+                .run
+                .journal_from(known)
+                .iter()
+                .filter_map(|it| new_role(&it.what));
+            let askers = Vec::from_iter(roles.filter(|it| it.1 == Role::PreCandidate));
+            in_time += u32::from((5_000..=10_000).contains(&ms));
+            first_wins += u32::from(model.leader() == Some(askers[0].0));
+            alone += u32::from(askers.len() == 1);
+            ties += u32::from(is_tie);
+        }
+        println!("in time: {in_time}, first wins: {first_wins}, alone: {alone}, ties: {ties}");
+        assert!(in_time >= 80 && first_wins >= 80 && ties > 0);
     }
 }

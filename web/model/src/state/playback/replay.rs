@@ -34,7 +34,8 @@ impl Model {
         };
         run.schedule(shared.interventions(run.start()));
         self.reset(run);
-        self.playback.playing = false;
+        self.playback.start();
+        self.playback.hold();
         self.stage.is_tree = shared.view_state.is_tree;
         self.replay = Some(shared);
         self.changed();
@@ -73,8 +74,7 @@ impl Model {
                 ours,
                 core: replay.is_of_this_core(),
             }),
-            Some(_) => Some(Notice::Reproduced(ours)),
-            None => None,
+            _ => None,
         };
         for one in self.run.interventions() {
             match one.intervention {

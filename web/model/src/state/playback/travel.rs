@@ -36,6 +36,17 @@ impl UndoHistory {
 
 impl Model {
     pub(crate) fn update_travel(&mut self, action: Travel) {
+        // Whoever pauses, steps or jumps to an event takes charge of time.
+        self.playback.is_held &= matches!(
+            action,
+            Travel::Scrub(_)
+                | Travel::Undo
+                | Travel::Redo
+                | Travel::Speed(_)
+                | Travel::ToggleAutoSpeed
+                | Travel::Start
+                | Travel::Newest
+        );
         match action {
             Travel::Play(on) => self.playback.playing = on,
             Travel::TogglePlay => self.playback.playing = !self.playback.playing,
@@ -62,6 +73,10 @@ impl Model {
             }
             Travel::To(at) => {
                 self.playback.playing = false;
+                self.go_to(at);
+            }
+            Travel::Scrub(at) => {
+                self.playback.hold();
                 self.go_to(at);
             }
             Travel::ToEvent(event) => {
@@ -222,7 +237,7 @@ impl Model {
         let count = press.map_or(1, Vec::len);
         if let Some(first) = done.len().checked_sub(count).filter(|_| self.is_touched()) {
             self.undo.undone.push(done[first..].to_vec());
-            self.playback.playing = false;
+            self.playback.hold();
             self.travel(|run| run.undo(first));
         }
     }

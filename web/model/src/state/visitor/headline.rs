@@ -7,7 +7,7 @@ use super::truth::{Truth, numbers};
 
 /// Sentences that only invite, or that explain Raft in general.
 const GENERAL: [&str; 8] = [
-    "real server code",
+    "ZooKeeper replacement",
     "time out",
     "Time is paused",
     "until the others elect",
@@ -74,6 +74,9 @@ impl Truth<'_> {
         let is_held = self.holds(&format!("value leader /otter {value}"));
         let need = all as u64 / 2 + 1;
         let cheats = sim.settings().planted == Some(otterkeeper_sim::config::Flaw::CommitsAlone);
+        let candidates = sim
+            .nodes()
+            .filter(|id| self.holds(&format!("role {id} candidate")));
         let facts = [
             ("is the leader", works),
             ("took over", works),
@@ -91,6 +94,10 @@ impl Truth<'_> {
             (
                 "is down",
                 sim.node(node).is_none() && sim.leader().is_none(),
+            ),
+            (
+                "vote is split",
+                sim.leader().is_none() && candidates.count() > 1,
             ),
             ("No leader yet", sim.leader().is_none()),
             ("is frozen", leads && sim.is_paused(node)),

@@ -52,11 +52,11 @@ impl<'a> Truth<'a> {
         self.check_islands();
         // With a planted bug there may be no single committed log to compare with.
         if planted.is_none() {
-            model
-                .log_table()
-                .rows
-                .iter()
-                .for_each(|row| self.check_row(row));
+            let table = model.log_table();
+            for row in &table.rows {
+                self.check_row(row);
+                self.check_columns(row, &table.columns);
+            }
             self.check_calls();
         }
         if model.shows_tree() {
@@ -162,6 +162,20 @@ impl<'a> Truth<'a> {
             };
             self.check(is_true, "an island is mislabelled", meaning);
         }
+    }
+
+    fn check_columns(&mut self, row: &LogRow, columns: &[u64]) {
+        for (cell, index) in row.cells.iter().zip(columns) {
+            if let Cell::Entry(id, ..) = cell {
+                self.check(id.index.0 == *index, "an entry has another index", cell);
+            }
+        }
+        let marked = row.edge.map(|place| Index(columns[place]));
+        self.check(
+            marked <= Some(self.sim.committed()),
+            "the commit mark is ahead",
+            marked,
+        );
     }
 
     fn check_row(&mut self, row: &LogRow) {

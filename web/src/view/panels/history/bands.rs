@@ -71,7 +71,9 @@ fn faults(event: &SimEvent, cuts: &mut u32) -> Vec<((&'static str, Option<NodeId
         EventDetail::Died { node, .. } => one("band-down", *node, true),
         EventDetail::Booted { node } => one("band-down", *node, false),
         EventDetail::Intervened(intervention) => match intervention {
-            SimAction::Kill(node) | SimAction::Crash { node, .. } => one("band-down", *node, true),
+            SimAction::Kill(node) | SimAction::Unplug(node) | SimAction::Crash { node, .. } => {
+                one("band-down", *node, true)
+            }
             SimAction::Restart(node) => one("band-down", *node, false),
             SimAction::Pause(node) => one("band-paused", *node, true),
             SimAction::Resume(node) => one("band-paused", *node, false),
