@@ -433,7 +433,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   test("every rule that is broken on purpose costs what the page says", async () => {
     const page = await open();
     await quick(page);
-    await page.getByTestId("learn").click();
+    await page.evaluate(() => { location.hash = "#/rule"; });
     assert.equal(await page.locator(".choice").first().getAttribute("data-testid"), "rule-forget-vote");
     const keys = await page.locator('.choice[data-testid^="rule-"]').evaluateAll((all) => all.map((one) => one.dataset.testid));
     assert.equal(keys.length, 7);
@@ -453,7 +453,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
     const linked = await open(`${home}#/rule/own-fsync`);
     assert.equal(await linked.getByTestId("lesson-step").getAttribute("data-step"), "break");
-    // Rules are a mode of their own: to the lessons, and back to the rules.
+    // The exercises belong to Learn.
     const pressed = async (key) => (await linked.getByTestId(key).getAttribute("aria-current")) === "page";
     assert.deepEqual([await pressed("learn"), await pressed("sandbox")], [true, false]);
     await linked.getByTestId("learn").click();

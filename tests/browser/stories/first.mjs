@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { advance } from "./lessons.mjs";
 import { mainTest, test } from "../support/suite.mjs";
-import { IS_DRAFT, ahead, drawn, leader, moment, press, until } from "../support/tab.mjs";
+import { IS_DRAFT, ahead, command, drawn, leader, moment, press, until } from "../support/tab.mjs";
 
 const SIZES = [[1440, 900], [1024, 768], [844, 390], [390, 844]];
 
@@ -212,6 +212,10 @@ export function first({ open, home, browser }) {
     await page.waitForSelector('[data-role="candidate"]');
     assert.ok((await speed()) <= -5, "votes are under way");
     await leader(page);
+    await command(page, 1, "b at 1 timeout 40s");
+    await ahead(page, 1_000_000);
+    await command(page, 1, "b kill");
+    await page.getByTestId("play").click();
     await page.waitForFunction(() => Number(document.querySelector("[data-testid=speed]").value) >= 0);
     await page.getByTestId("auto-speed").click();
     const kept = await speed();

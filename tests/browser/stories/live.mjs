@@ -36,9 +36,14 @@ export function live({ browser }) {
       const leader = await page.waitForSelector('[data-node][data-role="leader"]');
       return Number(await leader.getAttribute("data-node"));
     };
+    const openExport = async (page) => {
+      const panels = page.getByTestId("more");
+      if ((await panels.getAttribute("aria-pressed")) === "false") await panels.click();
+      await page.getByTestId("export").click();
+    };
     /** The run in the playground as a script. */
     const script = async (page) => {
-      await page.getByTestId("export").click();
+      await openExport(page);
       const saved = page.waitForEvent("download");
       await page.getByTestId("export-scenario").click();
       return readFileSync(await (await saved).path(), "utf8");
@@ -134,7 +139,7 @@ export function live({ browser }) {
       const file = await (await saved).path();
       await servers.start(old);
       await page.getByTestId("live-playground").click();
-      await page.getByTestId("export").click();
+      await openExport(page);
       await page.getByTestId("import-file").setInputFiles(file);
       await page.getByTestId("recorded").getByText("real servers").waitFor();
       await page.getByTestId("newest").click();
