@@ -95,6 +95,7 @@ export function front({ open, home, browser }) {
   test("an embed is the ordinary page without its header", async () => {
     for (const [place, part, whole] of [
       ["sandbox", "[data-testid=kill-leader]", "#/playground"],
+      ["sandbox?note=Why", "[data-testid=note]", "#/playground"],
       ["majority/1/text", ".logs", "#/learn/majority/1"],
       ["tree/lock", "[data-testid=move-store]", "#/tree/lock"],
       ["challenge/crown", "#challenge", "#/challenge/crown"],

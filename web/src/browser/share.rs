@@ -103,10 +103,8 @@ pub(crate) fn open_address(handle: &ModelHandle) {
 /// Opens the place that a fragment names: a run, a lesson, a scene, a challenge or the sandbox.
 fn open(model: &mut Model, fragment: &str) {
     model.course.plays_on = fragment.starts_with("#/embed/") && !address::wants_text(fragment);
-    let place = address::unembedded(fragment);
-    let note = address::note_of(&place);
-    open_place(model, &place);
-    model.origin.note = note;
+    open_place(model, &address::unembedded(fragment));
+    model.origin.note = address::note_of(fragment);
 }
 
 fn open_place(model: &mut Model, place: &str) {

@@ -53,15 +53,15 @@ impl Model {
         let term = voters.iter().map(|it| it.term).max();
         let current = voters.iter().filter(|it| Some(it.term) == term);
         let votes = Vec::from_iter(current.clone().filter_map(|it| it.voted_for));
-        // A voter that is out of reach now may have voted before.
-        let is_whole = self.islands().len() == 1;
+        // Real nodes do not report their votes, and one that is cut off now may have voted before.
+        let knows_votes = self.is_simulated() && self.islands().len() == 1;
         let undecided = voters.len() - votes.len();
         let can_win = |id: &NodeId| {
             let own = votes.iter().filter(|it| *it == id).count();
             2 * (own + undecided) > self.voters().len()
         };
         let candidates = current.filter(|it| it.role == Role::Candidate).count();
-        is_whole && candidates > 1 && !votes.iter().any(can_win)
+        knows_votes && candidates > 1 && !votes.iter().any(can_win)
     }
 
     /// Whether there are two leaders, and the picture will not get better: the new one has confirmed a write, or the old
