@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "../support/suite.mjs";
-import { ahead, drawn, fromHeader, inSight, leader, legible, moment, press, says, uncovered, until } from "../support/tab.mjs";
+import { ahead, drawn, fastForward, fromHeader, inSight, leader, legible, moment, press, says, uncovered, until } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
 const ACTIONS = ["kill-leader", "split-network", "heal", "write"];
@@ -25,7 +25,7 @@ export function front({ open, home, browser }) {
     await page.getByTestId("own-value").press("Enter");
     await page.getByTestId("guest-a").getByText("Accepted", { exact: true }).waitFor();
     await filled.getByText("Kill leader").click();
-    await says(page, "took over");
+    await fastForward(page, () => says(page, "took over"));
     await says(page, "\u201cmine\u201d");
     await page.getByTestId("elections").getByText("died").waitFor();
 
@@ -111,7 +111,7 @@ export function front({ open, home, browser }) {
   test("without a majority no new leader is promised, and no write is said to survive", async () => {
     const page = await visit();
     for (let killed = 0; killed < 3; killed += 1) {
-      await says(page, killed ? "took over" : "pull the plug");
+      await fastForward(page, () => says(page, killed ? "took over" : "pull the plug"));
       assert.doesNotMatch(await page.getByTestId("headline").innerText(), /write/);
       await page.getByTestId("kill-leader").click();
       await drawn(page);

@@ -25,7 +25,7 @@ export async function leader(page, fits = () => true) {
  * frame tells the page that four frames' time has passed, as on a slow device. Its controls are not
  * touched, and a paused run stays paused.
  */
-async function fastForward(page, wait) {
+export async function fastForward(page, wait) {
   const setRate = (rate) => page.evaluate((rate) => {
     if (!window.frameClock) {
       const clock = (window.frameClock = { real: performance.now(), ahead: 0 });
