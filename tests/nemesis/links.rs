@@ -78,7 +78,7 @@ fn sender(near: &TcpStream) -> Option<usize> {
     let mut processes = fs::read_dir("/proc").ok()?.flatten();
     let process = processes.find(|process| has_socket(&process.path()))?;
     let arguments = fs::read_to_string(process.path().join("cmdline")).ok()?;
-    let (_, id) = arguments.split_once("--id\0")?;
+    let (_, id) = arguments.split_once("--id=")?;
     let id: usize = id.split('\0').next()?.parse().ok()?;
     Some(id - 1)
 }
