@@ -87,7 +87,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
     drop(runtime.block_on(fill(servers[0], Age::New)));
 
     let folder = zookeeper.data(0).with_file_name("mirror");
-    // The mirror stands in for the first member, and is told that clients use only the doors.
+    // The mirror is member 1, and is told that clients reach ZooKeeper only through the relays.
     let mut others = Cluster::prepare_secure(3, SUPER_DIGEST);
     let credentials = others.credentials();
     let mut flags = vec![format!("--config={}/1.toml", others.folder().display())];
