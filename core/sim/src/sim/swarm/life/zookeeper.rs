@@ -216,7 +216,10 @@ impl World {
                 // Writes may be missing only if the evidence was, and the mirror has said so.
                 let lacks_evidence = !follower.has_held || zookeeper.fence == Fence::Lost;
                 if lacks_evidence && !run.life.take_over().caveats.is_empty() {
-                    zookeeper.unproven.get_or_insert(follower.zxid);
+                    // A mirror that crashes while switching starts over from what the cluster has
+                    // committed, and warns again with that zxid.
+                    let warned = zookeeper.unproven.unwrap_or(follower.zxid);
+                    zookeeper.unproven = Some(warned.min(follower.zxid));
                 }
                 let request = changes(version?, follower.zxid, true);
                 self.admin(id, request);
