@@ -17,6 +17,8 @@ import time
 from contextlib import closing, suppress
 from pathlib import Path
 
+from servers import start
+
 ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy/helm/otterkeeper"
 SERVER = os.environ["OTTERKEEPER_BIN"]
@@ -105,14 +107,8 @@ class Container:
         self.sandbox = self.mount()
         command = [self.expand(it) for it in self.spec["command"] + self.spec.get("args", [])]
         reader, writer = os.pipe()
-        with self.log.open("a") as log:
-            self.process = subprocess.Popen(
-                [*self.sandbox, "--info-fd", str(writer), *command],
-                env=self.env,
-                stdout=log,
-                stderr=log,
-                pass_fds=[writer],
-            )
+        command = [*self.sandbox, "--info-fd", str(writer), *command]
+        self.process = start(command, self.log, env=self.env, pass_fds=[writer])
         os.close(writer)
         with open(reader) as info:
             self.pid = json.load(info)["child-pid"]

@@ -5,10 +5,10 @@ import json
 import os
 import secrets
 import ssl
-import subprocess
 from contextlib import closing, suppress
 
 from container import ADDRESSES, SERVER, run, wait_until
+from servers import kill, start
 
 CONTROLLERS = "statefulset,disruption,job,cronjob,garbagecollector,serviceaccount,pvc-protection"
 
@@ -55,10 +55,8 @@ class ControlPlane:
 
     def spawn(self, line):
         command = line.split()
-        with (self.folder / f"{command[0]}.log").open("w") as log:
-            self.processes.append(
-                subprocess.Popen(command, cwd=self.folder, env=self.env, stdout=log, stderr=log)
-            )
+        log = self.folder / f"{command[0]}.log"
+        self.processes.append(start(command, log, cwd=self.folder, env=self.env))
 
     def is_ready(self):
         assert all(it.poll() is None for it in self.processes), f"see the logs in {self.folder}"
@@ -81,5 +79,4 @@ class ControlPlane:
 
     def stop(self):
         for process in self.processes:
-            process.kill()
-            process.wait()
+            kill(process)

@@ -5,7 +5,7 @@ import re
 import time
 from contextlib import contextmanager
 
-from container import CHART, ROOT, run, wait_until
+from container import CHART, ROOT, certificates, run, wait_until
 from kubelet import Kubelet
 from workload import Workload
 
@@ -66,9 +66,21 @@ class Installation:
             self.cluster = self.cluster or cluster
             assert cluster == self.cluster
 
-    def start_workload(self, replicas):
+    def create_tls_secret(self):
+        """Returns the file of the authority."""
+        files = certificates(self.kubelet.node.folder / "tls", NAME)
+        flags = " ".join(f"--from-file={key}={file}" for key, file in files.items())
+        self.sh(f"kubectl create secret generic {NAME}-tls {flags}")
+        return files["ca.crt"]
+
+    def start_with_tls(self, values, replicas):
+        authority = self.create_tls_secret()
+        self.upgrade(f"{values},tls.secretName={NAME}-tls")
+        self.start_workload(replicas, authority)
+
+    def start_workload(self, replicas, authority=None):
         self.settle(replicas)
-        self.workload = Workload(self.kubelet.address)
+        self.workload = Workload(self.kubelet.address, authority)
 
     @contextmanager
     def change(self, what, replicas, stops, removed=()):

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from container import certificates, wait_until
+from container import wait_until
 from control_plane import ControlPlane
 from installation import NAME, Installation, manual
 from kazoo.client import KazooClient
@@ -27,8 +27,7 @@ def site(plane, tmp_path):
 
 
 def test_growing_losing_a_volume_and_shrinking(site):
-    site.upgrade("replicas=1")
-    site.start_workload(1)
+    site.start_with_tls("replicas=1", 1)
     with site.change("grow from 1 to 3", 3, stops=0):
         site.upgrade("replicas=3")
     # This pod once had only itself as a peer.
@@ -71,8 +70,7 @@ def test_repairing_an_install_and_reinstalling(site):
 
 
 def test_a_new_image_and_new_secrets(site):
-    site.upgrade("image.tag=0.1.2")
-    site.start_workload(3)
+    site.start_with_tls("image.tag=0.1.2", 3)
     old = site.kubelet.node.secret(NAME)
     with site.change("a new image, with the cluster ID", 3, stops=3):
         site.upgrade(f"image.tag=,clusterId={site.cluster}")
@@ -91,17 +89,15 @@ def test_a_new_image_and_new_secrets(site):
     assert "would reject a new one" in site.upgrade("replicas=3", fails=True)
 
 
-def test_tls_backups_and_a_restore(site, tmp_path):
+def test_tls_backups_and_a_restore(site):
     site.upgrade("replicas=3")
     site.start_workload(3)
-    files = certificates(tmp_path / "tls", NAME)
-    flags = " ".join(f"--from-file={key}={file}" for key, file in files.items())
-    site.sh(f"kubectl create secret generic {NAME}-tls {flags}")
+    authority = site.create_tls_secret()
     assert "allowPlain" in site.upgrade(f"tls.secretName={NAME}-tls", fails=True)
     allow, require = manual("Enable TLS")
     with site.change("enable TLS", 3, stops=6):
         site.sh(allow)
-        site.workload.use_tls(files["ca.crt"])
+        site.workload.use_tls(authority)
         site.sh(require)
     plain = f"env -i /image/otterkeeper get / --server {NAME}:8080"
     assert "requires TLS" in site.container().exec(plain, fails=True)
@@ -129,7 +125,7 @@ def test_tls_backups_and_a_restore(site, tmp_path):
     old, site.cluster = site.cluster, None
     site.settle(3)
     assert site.cluster != old
-    client = KazooClient(site.kubelet.address, use_ssl=True, ca=str(files["ca.crt"]))
+    client = KazooClient(site.kubelet.address, use_ssl=True, ca=str(authority))
     client.start()
     assert written <= set(client.get_children("/writes"))
     client.stop()

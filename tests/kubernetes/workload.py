@@ -10,9 +10,12 @@ from kazoo.exceptions import ConnectionLoss
 
 
 class Workload:
-    def __init__(self, address):
+    def __init__(self, address, authority):
         retry = {"max_tries": -1, "delay": 0.05, "backoff": 1}
-        self.clients = [KazooClient(address, timeout=10, connection_retry=retry) for _ in range(2)]
+        options = {"timeout": 10, "connection_retry": retry, "auth_data": [("digest", "ann:secret")]}
+        self.clients = [KazooClient(address, **options) for _ in range(2)]
+        if authority:
+            self.use_tls(authority)
         self.writer, self.holder = self.clients
         self.states = []
         for client in self.clients:

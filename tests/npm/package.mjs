@@ -5,11 +5,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { test } from "node:test";
 import { brotliCompressSync } from "node:zlib";
-import { app, handover, install, run, stage, start, tool } from "./support.mjs";
+import { app, handover, install, run, secureSettings, stage, start, tool } from "./support.mjs";
 
 await install();
 await import(join(app, "kit.mjs"));
 
+const secure = await secureSettings();
 const node = process.execPath;
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
 const blocks = (page, language) =>
@@ -21,6 +22,7 @@ function staged(name, body) {
     // A debug server on a busy machine can stall for longer than the default timeout.
     const servers = await stage({
       OTTERKEEPER_ELECTION_MIN_MS: name.includes("first lock") ? "600" : "2000",
+      ...(name.includes("Kazoo") && { OTTERKEEPER_CONFIG: secure }),
     });
     context.after(servers.stop);
     await body(servers);

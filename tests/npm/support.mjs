@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 import { environment, launch } from "../javascript/process.mjs";
@@ -76,14 +77,37 @@ function proxy(target, link) {
 
 const KAZOO = `
 import sys
-from kazoo.client import KazooClient
-client = KazooClient(sys.argv[1])
+from secured import kazoo
+client = kazoo(sys.argv[1])
 client.start()
 lock = client.Lock(sys.argv[2])
 with lock:
     print(client.exists(f"{lock.path}/{lock.node}").czxid, flush=True)
     sys.stdin.read()
 client.stop()`;
+
+const KAZOO_ENV = {
+  PYTHONPATH: fileURLToPath(new URL("../python", import.meta.url)),
+  PYTHONDONTWRITEBYTECODE: "1",
+  KAZOO_AUTHORITY: join(app, "tls/authority.pem"),
+  KAZOO_LOGIN: "beaver:dam",
+};
+
+/** Writes the settings file with which kazoo can use TLS and log in, and returns its path. */
+export async function secureSettings() {
+  await run(tool("BIN"), ["certificate", "authority", "tls"]);
+  await run(tool("BIN"), ["certificate", "issue", "tls", "server", "127.0.0.1"]);
+  const file = join(app, "secure.toml");
+  writeFileSync(
+    file,
+    `tls-cert = '${app}/tls/server.pem'
+     tls-key = '${app}/tls/server-key.pem'
+     tls-ca = '${KAZOO_ENV.KAZOO_AUTHORITY}'
+     allow-plain = ['clients']
+     sasl-user = ['${KAZOO_ENV.KAZOO_LOGIN}']`,
+  );
+  return file;
+}
 
 const PAGE = `<!doctype html>
 <script type="importmap">{"imports": {"otterkeeper": "/node_modules/otterkeeper/dist/index.js"}}</script>
@@ -103,7 +127,7 @@ export async function stage(settings = {}) {
     dev: (...words) => run(tool("BIN"), ["dev", ...words, "--supervisor", addresses.supervisor]),
     link: (change) => Object.assign(link, change),
     kazooLocks: (path) =>
-      (kazoo = start(tool("PYTHON"), ["-c", KAZOO, addresses.zk.join(), path])).line(),
+      (kazoo = start(tool("PYTHON"), ["-c", KAZOO, addresses.zk.join(), path], KAZOO_ENV)).line(),
     kazooReleases: () => (kazoo.child.stdin.end(), kazoo.exited),
     say: (name, value) => said.emit(name, value),
   };

@@ -1,19 +1,16 @@
 """Makes the data fixtures of a release with its server: member directories, an export, a backup and a flight recording.
 
-    python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH
+    PYTHONPATH=tests/python python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH
 
 OTTERKEEPER is the release's binary, and CLASSPATH has ZooKeeper's jars for the mirror to follow. Logs record the members'
 addresses, so each cluster gets fixed ports: seven blocks of 200 from PORT on, which no other fixture may use.
 LD_PRELOAD must name the library of `otterkeeper-disk`, whose slow syncs let a mirror be killed while it switches.
 """
 
-import atexit
 import base64
-import contextlib
 import json
 import multiprocessing
 import os
-import select
 import shutil
 import signal
 import socket
@@ -21,9 +18,13 @@ import struct
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
 from typing import Any
+
+import servers
+from relay import relay
 
 Json = Any
 
@@ -191,7 +192,7 @@ class Cluster:
         words = [self.binary, command, "--id", str(member), "--data", f"{self.data}/{member}"]
         words += ["--listen", self.http(member), "--zk-listen", f"127.0.0.1:{self.port + 100 + member}"]
         words += ["--session-max-ms", "3600000", "--container-check-ms", "500", *flags]
-        self.servers[member] = subprocess.Popen(words, cwd=self.data)
+        self.servers[member] = servers.start(words, cwd=self.data)
 
     def http(self, member: int) -> str:
         return f"127.0.0.1:{self.port + member}"
@@ -389,22 +390,11 @@ def stopped(cluster: Cluster, out: Path, source: Cluster) -> None:
     cluster.archive(out / "stopped", "forming", "removed", "filling", "recovering", "yielded")
 
 
-def relay(port: int, to: int) -> None:
+def forward(port: int, to: int) -> None:
     """Forwards connections until its process is killed."""
     listener = socket.create_server(("127.0.0.1", port))
-    ends: dict[socket.socket, socket.socket] = {}
     while True:
-        ready = select.select([listener, *ends], [], [])[0][0]
-        if ready is listener:
-            near, far = listener.accept()[0], socket.create_connection(("127.0.0.1", to))
-            ends |= {near: far, far: near}
-            continue
-        with contextlib.suppress(OSError):
-            if data := ready.recv(65536):
-                ends[ready].sendall(data)
-                continue
-        for end in (ready, ends[ready]):
-            ends.pop(end).close()
+        threading.Thread(target=relay, args=(listener.accept()[0], ("127.0.0.1", to))).start()
 
 
 def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
@@ -417,7 +407,7 @@ def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
     settings = "tickTime=500\ninitLimit=20\nsyncLimit=10\nstandaloneEnabled=false\nadmin.enableServer=false"
     (home / "zoo.cfg").write_text(f"{settings}\ndataDir={home}\n{server}:{client}\n")
     # A mirror takes over once it has seen the client port close, so it is told of one that can be closed.
-    stand_in = multiprocessing.Process(target=relay, args=(closed, client), daemon=True)
+    stand_in = multiprocessing.Process(target=forward, args=(closed, client), daemon=True)
     stand_in.start()
     disk = cluster.data / "disk"
     os.environ["OTTERKEEPER_DISK"] = str(disk)
@@ -435,8 +425,7 @@ def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
         cluster.start(3, *cluster.peers())
         time.sleep(10)
 
-    zookeeper = subprocess.Popen([*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", home / "zoo.cfg"])
-    atexit.register(zookeeper.kill)
+    servers.start([*java, servers.ZOOKEEPER, home / "zoo.cfg"])
     shell(
         *("create /app copied", "create /app/null", "create /app/gone x", "set /app changed", "setquota -N 100 /app"),
         *("create /secret mine auth::cdrwa", "create -c /container", "create /container/child"),

@@ -2,6 +2,7 @@
 //! both servers, a faulty link and ZooKeeper's protocol.
 
 pub mod child;
+pub mod member;
 pub mod ports;
 pub mod relay;
 pub mod server;

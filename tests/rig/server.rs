@@ -11,6 +11,18 @@ use crate::wait::wait_until;
 /// The command that starts a server from this binary.
 #[must_use]
 pub fn serve(binary: &Path) -> Command {
+    command(binary, "serve")
+}
+
+/// The command that starts a mirror of the ZooKeeper servers in this `zoo.cfg`.
+#[must_use]
+pub fn mirror(binary: &Path, zoo_cfg: &Path) -> Command {
+    let mut command = command(binary, "mirror");
+    command.arg("--from").arg(zoo_cfg);
+    command
+}
+
+fn command(binary: &Path, verb: &str) -> Command {
     let mut command = Command::new(binary);
     // Inherited variables would change its settings, or fill its log with warnings.
     for (name, _) in std::env::vars_os() {
@@ -18,7 +30,7 @@ pub fn serve(binary: &Path) -> Command {
             command.env_remove(name);
         }
     }
-    command.arg("serve");
+    command.arg(verb);
     command
 }
 

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::{fs, io};
 
 /// The main class of a server, whether it is standalone or a member of an ensemble.
-pub const SERVER: &str = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+const SERVER: &str = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 
 /// Writes `data/myid` and `zoo.cfg` into `folder`, and returns the path of `zoo.cfg`. The admin
 /// server is off, because all servers would compete for its port.
@@ -30,5 +30,12 @@ pub fn configure(folder: &Path, id: impl Display, lines: &str) -> io::Result<Pat
 pub fn java(classpath: &str, heap: &str) -> Command {
     let mut java = Command::new("java");
     java.args([&format!("-Xmx{heap}"), "-cp", classpath]);
+    java
+}
+
+/// Completes a Java command so that it runs a server from this `zoo.cfg`.
+#[must_use]
+pub fn server(mut java: Command, zoo_cfg: &Path) -> Command {
+    java.arg(SERVER).arg(zoo_cfg);
     java
 }

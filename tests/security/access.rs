@@ -16,6 +16,7 @@ use self::doors::Gives::{
     Znodes,
 };
 use self::doors::{OPERATIONS, ROUTES, WORDS};
+use crate::zookeeper::foreign::secured;
 
 const TOKEN: &str = "known-to-administrators";
 const ANN: &str = "ann:her-password";
@@ -41,6 +42,20 @@ struct Server {
 impl Server {
     fn start(flags: &[&str]) -> Self {
         Self::start_as(flags, &Caller::default())
+    }
+
+    /// Starts a server whose settings file adds TLS for the clients that want it.
+    fn start_with_tls(flags: &[&str], credentials: &Credentials) -> Self {
+        let (all, file) = (
+            credentials.toml().replace("{id}", "1"),
+            credentials.path("tls.toml"),
+        );
+        let tls = all
+            .split_inclusive('\n')
+            .filter(|line| line.starts_with("tls"));
+        let text = String::from_iter(tls) + "allow-plain = ['clients']";
+        std::fs::write(&file, text).unwrap();
+        Self::start(&[flags, &["--config", &file]].concat())
     }
 
     /// Starts a server that `owner` can reach.
@@ -221,7 +236,8 @@ fn enforce_auth_keeps_all_data_from_strangers() {
 
 #[test]
 fn a_token_makes_an_administrator() {
-    let server = Server::start(&["--admin-token", TOKEN]);
+    let credentials = Credentials::make("token");
+    let server = Server::start_with_tls(&["--admin-token", TOKEN], &credentials);
     server.walk(&server.stranger, GUARDED);
     server.walk(&server.token("wrong"), GUARDED);
     server.walk(&server.user(ANN), GUARDED);
@@ -229,7 +245,8 @@ fn a_token_makes_an_administrator() {
     server.walk_as_administrator(&server.user(SUPER), &[]);
     // This command is open, so it must not show what /api/v1/sessions refuses.
     block_on(async {
-        let _client = zookeeper_client::Client::connect(&server.stranger.zk)
+        let _client = secured(&credentials)
+            .secure_connect(&server.stranger.zk)
             .await
             .unwrap();
         let (_, stats) = server.stranger.http("GET /commands/stats", "").await;

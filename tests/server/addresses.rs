@@ -5,6 +5,8 @@ use std::net::TcpListener;
 
 use otterkeeper_tests::process::{Cluster, free_ports, otterkeeper, skip, wait_until, word};
 
+use crate::zookeeper::foreign::secured;
+
 #[test]
 fn members_and_clients_use_names_and_ipv6_addresses() {
     let has_ipv6 = TcpListener::bind("[::1]:0").is_ok();
@@ -82,7 +84,7 @@ fn an_ipv4_client_of_a_dual_stack_port_matches_ip_acls() {
     if TcpListener::bind("[::1]:0").is_err() {
         return skip("this machine has no IPv6");
     }
-    let mut cluster = Cluster::prepare(1, &[]);
+    let mut cluster = Cluster::prepare_secure(1, "");
     let member = cluster.member_mut(0);
     let (http, zk) = (member.http.clone(), member.zk.clone());
     // Like `[::]`, a mapped address gives an IPv6 socket with IPv4 clients, but only on loopback.
@@ -98,7 +100,8 @@ fn an_ipv4_client_of_a_dual_stack_port_matches_ip_acls() {
     }
     let runtime = tokio::runtime::LocalRuntime::new().expect("a runtime");
     runtime.block_on(async {
-        let client = zookeeper_client::Client::connect(&zk)
+        let client = secured(&cluster.credentials())
+            .secure_connect(&zk)
             .await
             .expect("a session");
         client.get_data("/local").await.expect("the ACL matches");

@@ -10,13 +10,14 @@ use core::fmt::Debug;
 use std::time::Instant;
 
 pub use otterkeeper_rig::child::{Process, Signal, is_alive, limit_files, signal};
+pub use otterkeeper_rig::member::Member;
 pub use otterkeeper_rig::ports::{free_address, free_ports, lock_fixed_ports, readdress};
 pub use otterkeeper_rig::server::{serve, word};
 use otterkeeper_rig::wait::pause;
 pub use otterkeeper_rig::wait::{PATIENCE, wait_until};
 use tempfile::TempDir;
 
-pub use self::cluster::{Cluster, Member, credentials};
+pub use self::cluster::{Cluster, credentials};
 pub use self::probe::{hello, http, metric};
 pub use self::programs::{
     binary, build, feed, otterkeeper, python, python_of, serve_zoo_cfg, wait_for_success,

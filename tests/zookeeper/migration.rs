@@ -13,9 +13,7 @@ use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{
-    Cluster, Process, free_ports, otterkeeper, serve_zoo_cfg, temp_folder,
-};
+use otterkeeper_tests::process::{Cluster, otterkeeper, serve_zoo_cfg, temp_folder};
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 use zookeeper_client::{Acls, Client, CreateMode, Error, Permission, Stat};
@@ -192,47 +190,46 @@ fn files_of_each_version_are_read() {
 #[test]
 fn files_of_settings_are_taken_over() {
     let credentials = Credentials::make("zoo-cfg");
-    let folder = temp_folder();
-    let ports = free_ports(6);
-    let (quorum, clients) = ports.split_at(3);
-    let servers = (1..).zip(quorum);
-    let servers =
-        servers.map(|(id, port)| format!("server.{id}=127.0.0.1:{port}:3888:participant\r\n"));
-    let servers: String = servers.collect();
-    let start = |id: usize| {
-        let data = folder.path().join(id.to_string());
-        fs::create_dir_all(&data).expect("there is room");
-        fs::write(data.join("myid"), format!("{id}\n")).expect("there is room");
+    let mut cluster = Cluster::prepare(3, &[]);
+    let line = |id: usize| {
+        format!(
+            "server.{id}={}:3888:participant\r\n",
+            cluster.member(id - 1).http
+        )
+    };
+    let servers: String = (1..=3).map(line).collect();
+    for id in 1..=3 {
+        let member = cluster.member_mut(id - 1);
         let text = format!(
             "\u{FEFF}# three servers\r\ntickTime = 2000 \r\ndataDir={}\r\nsslQuorum=TRUE\r\nsecureClientPort={}\r\n\
              secureClientPortAddress=127.0.0.1\r\nssl.clientAuth=want\r\nautopurge.purgeInterval=1\r\n\
              ssl.keyStore.location={own}\r\nssl.trustStore.location={trusted}\r\n\
              ssl.quorum.keyStore.location={own}\r\nssl.quorum.trustStore.location={trusted}\r\n\
              admin.enableServer=false\r\n{servers}",
-            data.display(),
-            clients[id - 1],
+            member.data.join("data").display(),
+            member.zk.trim_start_matches("127.0.0.1:"),
             own = credentials.key_store(id),
             trusted = credentials.path("authority.pem"),
         );
-        let file = data.join("zoo.cfg");
+        let file = member.configure("");
         fs::write(&file, text).expect("there is room");
-        Process::logged(&format!("member {id}"), &mut serve_zoo_cfg(&file))
-    };
-    let _running: Vec<Process> = (1..=3).map(start).collect();
-    let first = format!("127.0.0.1:{}", quorum[0]);
-    credentials.wait_for_success(&first, &["put", "/from-zoo-cfg", "x"]);
-    let last = format!("127.0.0.1:{}", quorum[2]);
-    credentials.wait_for_success(&last, &["get", "/from-zoo-cfg"]);
+        member.start(serve_zoo_cfg(&file));
+    }
+    credentials.wait_for_success(&cluster.member(0).http, &["put", "/from-zoo-cfg", "x"]);
+    credentials.wait_for_success(&cluster.member(2).http, &["get", "/from-zoo-cfg"]);
 }
 
 #[test]
 fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
+    let credentials = cluster.credentials();
+    let token = format!("--admin-token=@{}", credentials.path("token"));
     let export = |directory: &Path| {
-        let (directory, server) = (directory.display().to_string(), cluster.servers());
-        let done = otterkeeper(&["export", "--zookeeper", &directory, "--server", &server]);
-        let said = String::from_utf8_lossy(&done.stderr).into_owned();
-        (done.status.success(), said)
+        let directory = directory.display().to_string();
+        credentials.run(
+            &cluster.servers(),
+            &["export", "--zookeeper", &directory, &token],
+        )
     };
     let back = cluster.folder().join("back");
     let inner = back.join("version-2");
@@ -253,7 +250,8 @@ fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
     runtime().block_on(async {
         let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
         let options = options.with_ttl(Duration::from_secs(3_600));
-        let client = Client::connect(&cluster.zk_hosts())
+        let client = secured(&credentials)
+            .secure_connect(&cluster.zk_hosts())
             .await
             .expect("a session");
         client

@@ -160,7 +160,7 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
                     cell.floor.push(report);
                 }
             }
-            ensemble.stop()?;
+            ensemble.stop();
         }
         if has_etcd {
             let etcd = Etcd::start()?;
@@ -220,7 +220,8 @@ pub(crate) fn exercise(program: &Path) -> Result<()> {
         cell.measure(&ensemble, &args)?;
     }
     kill_leader(&mut ensemble)?;
-    ensemble.stop()
+    ensemble.stop();
+    Ok(())
 }
 
 /// Installs ZooKeeper if it is missing, and returns the folder of its jars.
@@ -395,7 +396,7 @@ fn kill_leaders(kind: Kind, kills: usize) -> Result<Vec<f64>> {
         ));
         gaps.push(gap);
     }
-    ensemble.stop()?;
+    ensemble.stop();
     Ok(gaps)
 }
 

@@ -1,7 +1,6 @@
 //! The directories of 0.1.2 open in the state in which it left them.
 
 use std::fs;
-use std::process::Command;
 
 use otterkeeper_core::node::digest_id;
 use otterkeeper_rig::wire::{Jute, Wire};
@@ -52,14 +51,8 @@ pub(super) fn mirror(fixture: &Fixture, cluster: &Cluster, number: usize) -> Pro
         format!("server.1=127.0.0.1:{}:1\n", fixture.port + 51),
     )
     .expect("there is room");
-    let mut command = Command::new(binary());
-    command
-        .args(["mirror", "--id", &(number + 1).to_string()])
-        .args(["--listen", &member.http, "--zk-listen", &member.zk])
-        .args(["--election-min-ms=1500", "--data"])
-        .arg(&member.data)
-        .arg("--from")
-        .arg(file);
+    let mut command = otterkeeper_rig::server::mirror(binary(), &file);
+    command.args(member.flags()).arg("--election-min-ms=1500");
     Process::logged("the mirror", &mut command)
 }
 

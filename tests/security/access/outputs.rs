@@ -8,7 +8,7 @@ use otterkeeper_tests::process::{temp_folder, wait_until};
 use serde_json::Value;
 use zookeeper_client::{Acls, CreateMode};
 
-use super::{ANN, DATA, SUPER, Server, TOKEN, block_on};
+use super::{ANN, Credentials, DATA, SUPER, Server, TOKEN, block_on, secured};
 
 /// A text as it is, and as libraries print bytes.
 fn spellings(text: &str) -> [String; 4] {
@@ -22,13 +22,17 @@ fn spellings(text: &str) -> [String; 4] {
 fn no_log_level_prints_secrets_or_data() {
     let folder = temp_folder();
     let audit = folder.path().join("audit");
-    let mut server = Server::start(&[
-        "--log-level=trace",
-        &format!("--audit-log={}", audit.display()),
-        &format!("--admin-token={TOKEN}"),
-        "--member-secret=known-to-members",
-        "--sasl-user=bob:sasl-password",
-    ]);
+    let credentials = Credentials::make("logs");
+    let mut server = Server::start_with_tls(
+        &[
+            "--log-level=trace",
+            &format!("--audit-log={}", audit.display()),
+            &format!("--admin-token={TOKEN}"),
+            "--member-secret=known-to-members",
+            "--sasl-user=bob:sasl-password",
+        ],
+        &credentials,
+    );
     // A second member, so that the data passes between members too.
     let second = server.cluster.join();
     server.cluster.wait_until_up(second);
@@ -65,7 +69,7 @@ fn no_log_level_prints_secrets_or_data() {
                 .0,
             401
         );
-        let zk = zookeeper_client::Client::connect(&ann.zk).await.unwrap();
+        let zk = secured(&credentials).secure_connect(&ann.zk).await.unwrap();
         zk.auth("digest", ANN.as_bytes()).await.unwrap();
         let options = CreateMode::Persistent.with_acls(Acls::creator_all());
         zk.create("/own", DATA.as_bytes(), &options).await.unwrap();

@@ -7,13 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use otterkeeper_rig::child::{Log, Signal};
-use otterkeeper_rig::server::{leader, member_flags, peer_flags, wait_for_leader};
-use otterkeeper_rig::zookeeper::configure;
+use otterkeeper_rig::member::{Member, zk_addresses};
+use otterkeeper_rig::server::{leader, peer_flags, wait_for_leader};
 use tempfile::TempDir;
 
 use self::credentials::Credentials;
-use super::{Process, binary, free_address, http, metric, serve, temp_folder, wait_until, word};
+use super::{binary, free_address, http, metric, serve, temp_folder, wait_until};
 
 /// A loaded machine can stall a server for longer than the default election timeout, and most tests expect no election that
 /// they did not cause. These are variables so that a test's flags override them.
@@ -35,21 +34,6 @@ pub struct Cluster {
     /// The certificates and secrets of a secure cluster.
     credentials: Option<Arc<Credentials>>,
     folder: TempDir,
-}
-
-/// One member, running or not. Changes to its fields apply from its next start.
-pub struct Member {
-    id: u64,
-    process: Option<Process>,
-    log: Log,
-    /// Whether it starts with `--join` rather than `--peer`.
-    pub joins: bool,
-    /// HOST:PORT of its HTTP port.
-    pub http: String,
-    /// HOST:PORT of its ZooKeeper port.
-    pub zk: String,
-    /// Its data directory: by default, the one named after its id in [`Cluster::folder`].
-    pub data: PathBuf,
 }
 
 impl Cluster {
@@ -117,15 +101,7 @@ impl Cluster {
 
     /// Adds a member with this id on free ports. It is not started, and not listed in `--peer`.
     pub fn add(&mut self, id: u64) -> &mut Member {
-        self.members.push(Member {
-            id,
-            process: None,
-            log: Log::new(&format!("member {id}")),
-            joins: false,
-            http: free_address(),
-            zk: free_address(),
-            data: self.folder().join(id.to_string()),
-        });
+        self.members.push(Member::new(id, self.folder()));
         self.members.last_mut().expect("it was just added")
     }
 
@@ -191,11 +167,7 @@ impl Cluster {
     /// The ZooKeeper addresses of all members, separated by commas.
     #[must_use]
     pub fn zk_hosts(&self) -> String {
-        self.zk_addresses().join(",")
-    }
-
-    fn zk_addresses(&self) -> Vec<String> {
-        self.members.iter().map(|it| it.zk.clone()).collect()
+        zk_addresses(&self.members).join(",")
     }
 
     /// The temporary folder that holds the data directories. Tests may put other files there.
@@ -219,8 +191,7 @@ impl Cluster {
     /// The process id of a running member.
     #[must_use]
     pub fn process(&self, number: usize) -> u32 {
-        let process = self.members[number].process.as_ref();
-        process.expect("it runs").id()
+        self.members[number].pid().expect("it runs")
     }
 
     /// Removes the data of a member that is not running. With `joins` the member waits to be added at its next start.
@@ -249,7 +220,8 @@ impl Cluster {
     #[track_caller]
     pub fn relocate(&mut self) {
         let relocate = |member: &mut Member| {
-            (member.process, member.http, member.zk) = (None, free_address(), free_address());
+            member.kill();
+            (member.http, member.zk) = (free_address(), free_address());
             member.http.clone()
         };
         let addresses: Vec<String> = self.members.iter_mut().map(relocate).collect();
@@ -270,80 +242,56 @@ impl Cluster {
 
     /// Starts a member that is not running, with changes to its command for this start only.
     pub fn run_with(&mut self, number: usize, change: impl FnOnce(&mut Command) -> &mut Command) {
-        let Member {
-            id,
-            data,
-            http,
-            zk,
-            joins,
-            ..
-        } = &self.members[number];
-        let mut command = serve(&self.binary);
-        command.args(member_flags(*id, data, http, zk));
-        if *joins {
-            command.arg("--join");
-        } else {
-            command.args(&self.peers);
-        }
+        let mut command = self.members[number].otterkeeper(&self.binary, &self.peers);
         if self.binary == binary() {
             // Few tests lose a disk, and the others need not wait for a cluster to make contact.
             command.env("OTTERKEEPER_DISCOVERY_MS", "0");
         }
         self.complete(number, &mut command);
-        self.members[number].process = Some(Process::spawn(change(&mut command)));
+        self.members[number].start_with(command, change);
     }
 
     /// Starts a member that is not running from a `zoo.cfg` with these lines, which must name its
     /// addresses. The file and ZooKeeper's `dataDir` are in the member's directory.
     pub fn run_from_zoo_cfg(&mut self, number: usize, lines: &str) {
-        let Member { id, data, .. } = &self.members[number];
         let mut command = serve(&self.binary);
         command
             .arg("--zoo-cfg")
-            .arg(configure(data, id, lines).expect("there is room"));
+            .arg(self.members[number].configure(lines));
         self.complete(number, &mut command);
-        self.members[number].process = Some(Process::spawn(&mut command));
+        self.members[number].start(command);
     }
 
-    /// Adds the cluster's variables and flags to a member's command, and captures its output.
+    /// Adds the cluster's variables and flags to a member's command.
     fn complete(&self, number: usize, command: &mut Command) {
-        let Member { id, zk, log, .. } = &self.members[number];
+        let Member { id, zk, .. } = &self.members[number];
         let fill = |text: &String| text.replace("{zk}", zk).replace("{id}", &id.to_string());
         let variables = self.environment.iter();
         command
             .envs(variables.map(|(name, value)| (name, fill(value))))
             .args(self.flags.iter().map(fill));
-        log.capture(command);
     }
 
     /// Waits until a member exits by itself, and returns whether its exit code was 0.
     #[track_caller]
     pub fn ends(&mut self, number: usize) -> bool {
-        let process = self.members[number].process.take();
-        process.expect("it runs").ends().success()
+        self.members[number].ends()
     }
 
     /// Whether a member's process has exited with code 0; `None` while it runs.
     pub fn exit(&mut self, number: usize) -> Option<bool> {
-        let process = self.members[number]
-            .process
-            .as_mut()
-            .expect("it was started");
-        Some(process.try_wait().expect("it is a child")?.success())
+        self.members[number].exit()
     }
 
     /// Stops a member with SIGTERM, as an operator does. It must exit with code 0.
     #[track_caller]
     pub fn stop(&mut self, number: usize) {
-        let member = &mut self.members[number];
-        let mut process = member.process.take().expect("it runs");
-        let status = process.end_with(Signal::TERM);
-        assert!(status.success(), "member {}: {status}", member.id);
+        self.members[number].stop();
     }
 
     /// Ends a member with SIGKILL.
     pub fn kill(&mut self, number: usize) {
-        self.members[number].process = None;
+        self.members[number].kill();
     }
 
     /// Waits until a member answers HTTP requests, with or without a cluster.
@@ -358,9 +306,7 @@ impl Cluster {
     /// Waits until a member knows a leader and serves clients.
     #[track_caller]
     pub fn wait(&self, number: usize) {
-        let Member { id, zk, .. } = &self.members[number];
-        let what = format!("member {id} answers `isro` with `rw`");
-        wait_until(&what, || word(zk, "isro"), |answer| answer == "rw");
+        self.members[number].wait();
     }
 
     /// Waits until all members serve clients.
@@ -393,12 +339,12 @@ impl Cluster {
     /// The index of the member that leads right now; `None` during an election.
     #[must_use]
     pub fn leader(&self) -> Option<usize> {
-        leader(&self.zk_addresses()).ok()
+        leader(&zk_addresses(&self.members)).ok()
     }
 
     /// Waits until exactly one member leads, and returns its index.
     #[track_caller]
     pub fn wait_for_leader(&self) -> usize {
-        wait_for_leader(&self.zk_addresses())
+        wait_for_leader(&zk_addresses(&self.members))
     }
 }

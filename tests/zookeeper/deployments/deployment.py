@@ -6,7 +6,8 @@ import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 
-MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+from servers import ZOOKEEPER, kill, start
+
 # The AdminServer's libraries, from Debian's packages.
 LIBRARIES = [
     *(f"jetty9-{part}" for part in "http io security server servlet util util-ajax".split()),
@@ -107,7 +108,7 @@ class Server:
     def start_zookeeper(self):
         jars = ":".join(["/jars/*", *(f"/usr/share/java/{name}.jar" for name in LIBRARIES)])
         java = f"exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dzookeeper.preAllocSize=8 -cp '{jars}' "
-        self.start(["bash", "-c", f"{self.launcher.replace('J ', java)} {MAIN} {self.old_cfg}"])
+        self.start(["bash", "-c", f"{self.launcher.replace('J ', java)} {ZOOKEEPER} {self.old_cfg}"])
 
     def command(self, flags):
         return ["/otterkeeper", "serve", "--zoo-cfg", self.cfg, *shlex.split(flags)]
@@ -117,9 +118,8 @@ class Server:
         return done.returncode, os.fsdecode(done.stdout + done.stderr)
 
     def start(self, command):
-        with self.output.open("w") as output:
-            self.process = subprocess.Popen(command, env=self.env, stdout=output, stderr=output)
+        self.output.unlink(missing_ok=True)
+        self.process = start(command, self.output, env=self.env)
 
     def stop(self):
-        self.process.kill()
-        self.process.wait()
+        kill(self.process)

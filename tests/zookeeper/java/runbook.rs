@@ -6,11 +6,8 @@ mod secure;
 
 use std::collections::BTreeSet;
 
-use zookeeper_client::Client;
-
 use self::clients::{Clients, Outcome};
 use self::machines::{Machines, Site, runbook};
-use crate::zookeeper::migration::runtime;
 
 const SWAP: &str = "swap-the-binary";
 const MIRROR: &str = "follow-and-take-over";
@@ -34,15 +31,19 @@ fn move_over(machines: &mut Machines, section: &str, java: &[String]) -> Outcome
 }
 
 /// Goes back, and finds on every ZooKeeper server the writes from before and after the move.
-fn go_back(machines: &mut Machines, outcome: &Outcome) {
+fn go_back(machines: &mut Machines, outcome: &Outcome, java: &[String]) {
     machines.follow(BACK);
     machines.wait_for_zookeeper();
-    for server in machines.zookeeper_addresses() {
-        let names = runtime().block_on(async {
-            let client = Client::connect(&server).await.expect("a session");
-            client.list_children("/writes").await.expect("it is there")
-        });
-        let names = BTreeSet::from_iter(names);
+    for server in machines.old_client_addresses() {
+        let mut shell = machines.java();
+        shell.args(java).arg("org.apache.zookeeper.ZooKeeperMain");
+        let listed = shell
+            .args(["-server", &server, "ls", "/writes"])
+            .output()
+            .expect("Java runs");
+        assert!(listed.status.success(), "{listed:?}");
+        let listed = String::from_utf8_lossy(&listed.stdout);
+        let names = BTreeSet::from_iter(listed.split(['[', ',', ' ', ']']).map(str::to_owned));
         let lost: Vec<_> = outcome.acknowledged.difference(&names).collect();
         assert!(lost.is_empty(), "{server} lacks {lost:?}");
     }
@@ -53,7 +54,7 @@ fn go_back(machines: &mut Machines, outcome: &Outcome) {
 fn the_program_is_swapped_and_swapped_back() {
     let mut machines = Machines::start(&Site::default());
     let outcome = move_over(&mut machines, SWAP, &[]);
-    go_back(&mut machines, &outcome);
+    go_back(&mut machines, &outcome, &[]);
     outcome.assert_sessions_survived();
 }
 
@@ -70,6 +71,6 @@ fn a_mirror_takes_over_and_hands_back() {
         "# On new machine 1\nsystemctl stop otterkeeper\notterkeeper serve --zoo-cfg /etc/zookeeper/conf/zoo.cfg --id 1",
     );
     machines.wait_for_voters();
-    go_back(&mut machines, &outcome);
+    go_back(&mut machines, &outcome, &[]);
     outcome.assert_sessions_survived();
 }

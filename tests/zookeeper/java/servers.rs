@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use otterkeeper_rig::server;
-use otterkeeper_rig::zookeeper::{self, SERVER, configure};
-use otterkeeper_tests::process::{Process, free_ports, temp_folder, wait_until, word};
+use otterkeeper_rig::member::{Member, zk_addresses};
+use otterkeeper_rig::{server, zookeeper};
+use otterkeeper_tests::process::temp_folder;
 use tempfile::TempDir;
 
 const HEAP: &str = "256m";
@@ -88,11 +88,8 @@ impl Lives {
 
 /// A standalone server or an ensemble.
 pub(crate) struct ZooKeeper {
-    members: Vec<Process>,
-    ports: Vec<u16>,
-    /// Two ports for each member.
-    peers: Vec<u16>,
-    folder: TempDir,
+    pub(crate) members: Vec<Member>,
+    _folder: TempDir,
 }
 
 impl ZooKeeper {
@@ -118,45 +115,57 @@ impl ZooKeeper {
         Self::run(1, Lives::Long, (&classpath(), &[]), folder)
     }
 
-    fn run(members: usize, lives: Lives, java: (&str, &[&str]), folder: TempDir) -> Self {
-        let ports = free_ports(members * 3);
-        let (clients, peers) = ports.split_at(members);
-        let start = |at: usize| {
-            let own = folder.path().join((at + 1).to_string());
-            spawn(&own, at, (clients, peers), lives, java)
-        };
-        let zookeeper = Self {
-            members: (0..members).map(start).collect(),
-            ports: clients.to_vec(),
-            peers: peers.to_vec(),
-            folder,
-        };
-        for address in zookeeper.addresses() {
-            let what = format!("ZooKeeper serves at {address}");
-            wait_until(&what, || word(&address, "isro"), |answer| answer == "rw");
+    fn run(
+        members: usize,
+        lives: Lives,
+        (classpath, more): (&str, &[&str]),
+        folder: TempDir,
+    ) -> Self {
+        let ids = 1..=members as u64;
+        let mut members = Vec::from_iter(ids.map(|id| Member::new(id, folder.path())));
+        let mut lines = format!(
+            "tickTime=500\ninitLimit=20\nsyncLimit=20\nminSessionTimeout={}\n\
+             maxSessionTimeout={SESSION_MAX_MS}\nmaxClientCnxns=0\nreconfigEnabled=true\n",
+            lives.session_min_ms(),
+        );
+        if members.len() > 1 {
+            lines.extend(members.iter().map(|it| it.server_line(&it.http, &it.zk)));
         }
-        zookeeper
+        let users = folder.path().join("users.jaas");
+        fs::write(&users, USERS).expect("a file");
+        for member in &mut members {
+            let mut java = zookeeper::java(classpath, HEAP);
+            java.args(PROPERTIES).args(more).args([
+                format!("-Dznode.container.checkIntervalMs={}", lives.check_ms()),
+                format!("-Djava.security.auth.login.config={}", users.display()),
+            ]);
+            member.start(member.zookeeper(java, &lines));
+        }
+        members.iter().for_each(Member::wait);
+        Self {
+            members,
+            _folder: folder,
+        }
     }
 
     pub(crate) fn addresses(&self) -> Vec<String> {
-        let address = |port: &u16| format!("127.0.0.1:{port}");
-        self.ports.iter().map(address).collect()
+        zk_addresses(&self.members)
     }
 
     /// The members' addresses for each other and for clients, in the form of a configuration.
     pub(crate) fn members(&self) -> Vec<[String; 2]> {
-        members(&self.ports, &self.peers)
+        let own = |it: &Member| [format!("{}:{}", it.http, it.election_port), it.zk.clone()];
+        self.members.iter().map(own).collect()
     }
 
     /// The data directory of a member, from 0.
     pub(crate) fn data(&self, at: usize) -> PathBuf {
-        self.folder.path().join((at + 1).to_string()).join("data")
+        self.members[at].data.join("data")
     }
 
     /// Ends a member with SIGKILL.
     pub(crate) fn kill(&mut self, at: usize) {
-        self.members[at].kill().expect("a child can be killed");
-        self.members[at].wait().expect("a child can be waited for");
+        self.members[at].kill();
     }
 
     /// Waits until a member leads, and returns its index.
@@ -176,54 +185,4 @@ pub(crate) fn java() -> Command {
     let mut java = zookeeper::java(&classpath(), HEAP);
     java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
     java
-}
-
-fn spawn(
-    folder: &Path,
-    at: usize,
-    (clients, peers): (&[u16], &[u16]),
-    lives: Lives,
-    (classpath, more): (&str, &[&str]),
-) -> Process {
-    let mut config = format!(
-        "tickTime=500\ninitLimit=20\nsyncLimit=20\nminSessionTimeout={}\nmaxSessionTimeout={SESSION_MAX_MS}\n\
-         maxClientCnxns=0\nreconfigEnabled=true\n",
-        lives.session_min_ms(),
-    );
-    if clients.len() > 1 {
-        for (at, [peers, clients]) in members(clients, peers).iter().enumerate() {
-            config += &format!("server.{}={peers};{clients}\n", at + 1);
-        }
-    } else {
-        config += &format!("clientPort={}\nclientPortAddress=127.0.0.1\n", clients[at]);
-    }
-    let file = configure(folder, at + 1, &config).expect("there is room");
-    let users = folder.join("users.jaas");
-    fs::write(&users, USERS).expect("a file");
-    let mut java = zookeeper::java(classpath, HEAP);
-    java.args(PROPERTIES)
-        .args(more)
-        .arg(format!(
-            "-Dznode.container.checkIntervalMs={}",
-            lives.check_ms()
-        ))
-        .arg(format!(
-            "-Djava.security.auth.login.config={}",
-            users.display()
-        ))
-        .arg(SERVER)
-        .arg(file);
-    Process::logged(&format!("ZooKeeper {}", at + 1), &mut java)
-}
-
-/// `HOST:PORT:PORT` for other members and `HOST:PORT` for clients.
-fn members(clients: &[u16], peers: &[u16]) -> Vec<[String; 2]> {
-    let own = |(client, peer): (&u16, &[u16])| {
-        let (peer, election) = (peer[0], peer[1]);
-        [
-            format!("127.0.0.1:{peer}:{election}"),
-            format!("127.0.0.1:{client}"),
-        ]
-    };
-    clients.iter().zip(peers.chunks_exact(2)).map(own).collect()
 }

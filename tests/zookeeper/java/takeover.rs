@@ -4,11 +4,11 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Arc;
 use std::thread::{sleep, spawn};
 
 use otterkeeper_rig::relay::Relay;
+use otterkeeper_rig::server::{member_flags, mirror};
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Cluster, Process, Signal, binary, free_address, otterkeeper, signal, wait_until, word,
@@ -55,18 +55,18 @@ fn start_mirror(
     flags: &[String],
 ) -> (Process, String) {
     fs::create_dir_all(folder).expect("there is room");
-    let lines = zookeeper.members().into_iter().zip(doors).zip(1..);
-    let lines = lines.map(|(([peers, _], door), id)| format!("server.{id}={peers};{door}\n"));
+    let lines = zookeeper
+        .members
+        .iter()
+        .zip(doors)
+        .map(|(it, door)| it.server_line(&it.http, door));
     let from = folder.join("zoo.cfg");
     fs::write(&from, lines.collect::<String>()).expect("there is room");
     let http = free_address();
-    let mut mirror = Command::new(binary());
+    let mut mirror = mirror(binary(), &from);
     mirror
-        .arg("mirror")
-        .args(["--from".as_ref(), from.as_os_str()])
-        .args(["--id=1", "--listen", &http, "--zk-listen", doors[0]])
-        .args(flags)
-        .args(["--data".as_ref(), folder.join("data").as_os_str()]);
+        .args(member_flags(1, &folder.join("data"), &http, doors[0]))
+        .args(flags);
     let mirror = Process::logged("the mirror", &mut mirror);
     wait_until(
         "the mirror follows",

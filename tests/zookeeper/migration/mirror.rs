@@ -5,6 +5,7 @@ mod evidence;
 use std::fs;
 use std::process::Command;
 
+use otterkeeper_rig::server::{member_flags, mirror};
 use otterkeeper_tests::process::{
     Cluster, Process, Signal, binary, free_address, free_ports, http, otterkeeper, serve, signal,
     skip_unless_linux, temp_folder, wait_for_success, wait_until,
@@ -34,23 +35,17 @@ impl Site {
     }
 
     fn mirror(&self, flags: &[&str]) -> Process {
-        let mut mirror = Command::new(binary());
-        mirror
-            .current_dir(self.folder.path())
-            .args(["mirror", "--from=zoo.cfg", "--id=1", "--data=data-1"])
-            .args(["--zk-listen=off", "--listen", &self.http])
-            .args(flags);
-        Process::logged("the mirror", &mut mirror)
+        self.run(mirror(binary(), "zoo.cfg".as_ref()), 1, &self.http, flags)
     }
 
     fn serve(&self, id: u64, address: &str, flags: &[&str]) -> Process {
-        let mut server = serve(binary());
-        server
-            .current_dir(self.folder.path())
-            .args(["--zk-listen=off", "--listen", address])
-            .args([format!("--id={id}"), format!("--data=data-{id}")])
-            .args(flags);
-        Process::logged("a server", &mut server)
+        self.run(serve(binary()), id, address, flags)
+    }
+
+    fn run(&self, mut command: Command, id: u64, address: &str, flags: &[&str]) -> Process {
+        let own = member_flags(id, format!("data-{id}").as_ref(), address, "off");
+        command.current_dir(&self.folder).args(own).args(flags);
+        Process::logged(&format!("member {id}"), &mut command)
     }
 
     /// The peer list of the mirror and a second member.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Process, free_ports, http, serve_zoo_cfg, temp_folder, wait_until, wait_until_async,
+    Member, Process, http, serve_zoo_cfg, temp_folder, wait_until, wait_until_async,
 };
 use tempfile::TempDir;
 use tokio::runtime::Builder;
@@ -25,17 +25,19 @@ pub(super) const fn zxid(epoch: u64, count: u64) -> u64 {
 pub(super) struct Site {
     folder: TempDir,
     credentials: Credentials,
-    /// The quorum port and the client port of each server.
-    ports: Vec<u16>,
+    members: Vec<Member>,
 }
 
 impl Site {
     pub(super) fn new(voters: usize, observers: usize) -> Self {
         let count = voters + observers;
+        let folder = temp_folder();
         let site = Self {
-            folder: temp_folder(),
+            members: (1..=count as u64)
+                .map(|id| Member::new(id, folder.path()))
+                .collect(),
+            folder,
             credentials: Credentials::make("swap"),
-            ports: free_ports(2 * count),
         };
         let line = |id| {
             let role = if voters < id { ":observer" } else { "" };
@@ -47,14 +49,12 @@ impl Site {
             for directory in [&data, &logs] {
                 fs::create_dir_all(directory.join("version-2")).expect("there is room");
             }
-            let cfg = format!(
-                "dataDir={}\ndataLogDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\nadmin.enableServer=false\n{lines}",
-                data.display(),
-                logs.display(),
-                site.ports[2 * id - 1]
-            );
-            fs::write(site.cfg(id), cfg + &site.credentials.zoo_cfg()).expect("there is room");
-            fs::write(data.join("myid"), id.to_string()).expect("there is room");
+            let member = &site.members[id - 1];
+            let (logs, tls) = (logs.display(), site.credentials.zoo_cfg());
+            member.configure(&format!(
+                "dataLogDir={logs}\n{}{lines}{tls}",
+                member.client_lines()
+            ));
         }
         site
     }
@@ -76,11 +76,11 @@ impl Site {
     }
 
     pub(super) fn quorum(&self, id: usize) -> String {
-        format!("127.0.0.1:{}", self.ports[2 * id - 2])
+        self.members[id - 1].http.clone()
     }
 
     pub(super) fn clients(&self, id: usize) -> String {
-        format!("127.0.0.1:{}", self.ports[2 * id - 1])
+        self.members[id - 1].zk.clone()
     }
 
     /// Writes a log whose transactions create these znodes.
@@ -149,9 +149,7 @@ impl Site {
     }
 
     pub(super) fn start_all(&self) -> Vec<Process> {
-        (1..=self.ports.len() / 2)
-            .map(|id| self.start(id))
-            .collect()
+        (1..=self.members.len()).map(|id| self.start(id)).collect()
     }
 
     pub(super) fn status(&self, id: usize) -> String {

@@ -1,20 +1,21 @@
 //! Three server processes on loopback, of Otterkeeper or of ZooKeeper. They die with this process.
 
-use core::net::{Ipv4Addr, SocketAddr};
+use core::net::SocketAddr;
 use core::time::Duration;
 use std::fs::{self, File};
 #[cfg(target_os = "linux")]
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use anyhow::{Context, Result, anyhow};
-use otterkeeper_rig::child::{Process, Signal, signal};
+use otterkeeper_rig::child::{Signal, signal};
+use otterkeeper_rig::member::{Member, zk_addresses};
 use otterkeeper_rig::ports::free_ports;
 use otterkeeper_rig::relay::Relay;
-use otterkeeper_rig::server::{self, member_flags, peer_flags, serve, word};
+use otterkeeper_rig::server::{self, peer_flags, word};
 
-use super::zookeeper::{self, Ports};
+use super::zookeeper;
 use crate::http::fetch;
 
 const MEMBERS: usize = 3;
@@ -75,10 +76,11 @@ impl Default for Setup {
 pub(super) struct Ensemble {
     kind: Kind,
     setup: Setup,
-    ports: Vec<Ports>,
+    /// ZooKeeper's ports for clients with TLS.
+    secure_ports: Vec<u16>,
     /// A slow line to each member, if they are far apart.
     lines: Vec<Relay>,
-    members: Vec<Process>,
+    members: Vec<Member>,
 }
 
 impl Ensemble {
@@ -88,24 +90,17 @@ impl Ensemble {
     }
 
     pub(super) fn start_with(kind: Kind, setup: Setup) -> Result<Self> {
-        let folder = setup.folder.join(kind.name());
-        if folder.exists() {
-            fs::remove_dir_all(&folder)?;
-        }
-        let ports = member_ports();
-        let line = |own: &Ports| {
-            let target = loopback(own.peer);
-            Some(Relay::open("127.0.0.1:0", &target, setup.distance? / 2))
-        };
+        let members = members(&setup.folder.join(kind.name()))?;
+        let line = |it: &Member| Some(Relay::open("127.0.0.1:0", &it.http, setup.distance? / 2));
         let mut ensemble = Self {
             kind,
-            lines: ports
+            lines: members
                 .iter()
                 .filter_map(line)
                 .collect::<std::io::Result<_>>()?,
             setup,
-            ports,
-            members: Vec::new(),
+            secure_ports: free_ports(MEMBERS),
+            members,
         };
         for at in 0..MEMBERS {
             if let Some(export) = &ensemble.setup.export {
@@ -115,8 +110,7 @@ impl Ensemble {
                     fs::copy(file.path(), place.join(file.file_name()))?;
                 }
             }
-            let member = ensemble.spawn(at)?;
-            ensemble.members.push(member);
+            ensemble.restart(at)?;
         }
         Ok(ensemble)
     }
@@ -127,18 +121,16 @@ impl Ensemble {
 
     /// The clients' ports, member by member.
     pub(super) fn addresses(&self) -> Vec<String> {
-        let address = |own: &Ports| loopback(own.client);
-        self.ports.iter().map(address).collect()
+        zk_addresses(&self.members)
     }
 
     /// The ports for clients with TLS. ZooKeeper has separate ones.
     pub(super) fn secure_servers(&self) -> String {
-        let port = |own: &Ports| match self.kind {
-            Kind::ZooKeeper => own.secure,
-            Kind::Otterkeeper => own.client,
-        };
-        let address = |own| loopback(port(own));
-        self.ports.iter().map(address).collect::<Vec<_>>().join(",")
+        let address = |port| format!("127.0.0.1:{port}");
+        match self.kind {
+            Kind::ZooKeeper => Vec::from_iter(self.secure_ports.iter().map(address)).join(","),
+            Kind::Otterkeeper => self.servers(),
+        }
     }
 
     /// The clients' ports in the form that `otterkeeper bench` takes.
@@ -149,22 +141,25 @@ impl Ensemble {
     pub(super) fn pids(&self) -> Vec<String> {
         self.members
             .iter()
-            .map(|member| member.id().to_string())
+            .map(|member| member.pid().map_or_else(String::new, |pid| pid.to_string()))
             .collect()
     }
 
     /// The members' log files.
     pub(super) fn logs(&self) -> String {
-        format!("{}/*/log", self.folder().display())
+        format!("{}/*.log", self.folder().display())
     }
 
     pub(super) fn data(&self, at: usize) -> PathBuf {
-        self.folder().join(format!("{}/data", at + 1))
+        match self.kind {
+            Kind::ZooKeeper => self.members[at].data.join("data"),
+            Kind::Otterkeeper => self.members[at].data.clone(),
+        }
     }
 
     /// The HTTP port of a member of Otterkeeper.
     pub(super) fn http(&self, at: usize) -> SocketAddr {
-        (Ipv4Addr::LOCALHOST, self.ports[at].peer).into()
+        self.members[at].http.parse().expect("it is on loopback")
     }
 
     pub(super) fn folder(&self) -> PathBuf {
@@ -173,14 +168,14 @@ impl Ensemble {
 
     /// The term or epoch of the present leader, which counts the elections.
     pub(super) fn elections(&self) -> Result<u64> {
-        let ports = &self.ports[self.leader()?];
+        let leader = self.leader()?;
         let number = match self.kind {
-            Kind::ZooKeeper => word(&loopback(ports.client), "srvr")
+            Kind::ZooKeeper => word(&self.members[leader].zk, "srvr")
                 .lines()
                 .find_map(|line| u64::from_str_radix(line.strip_prefix("Zxid: 0x")?, 16).ok())
                 .map(|zxid| zxid >> 32),
             Kind::Otterkeeper => {
-                let status = fetch((Ipv4Addr::LOCALHOST, ports.peer).into(), "/api/v1/status")?;
+                let status = fetch(self.http(leader), "/api/v1/status")?;
                 let status: serde_json::Value = serde_json::from_str(&status)?;
                 status["term"].to_string().trim_matches('"').parse().ok()
             }
@@ -194,101 +189,86 @@ impl Ensemble {
     }
 
     /// Kills a member, unless it is dead already.
-    pub(super) fn kill(&mut self, at: usize) -> Result<()> {
-        self.members[at].kill()?;
-        self.members[at].wait()?;
-        Ok(())
-    }
-
-    /// Kills a member, and starts it again.
-    pub(super) fn restart(&mut self, at: usize) -> Result<()> {
-        self.kill(at)?;
-        self.members[at] = self.spawn(at)?;
-        Ok(())
+    pub(super) fn kill(&mut self, at: usize) {
+        self.members[at].kill();
     }
 
     /// Stops all members with SIGTERM, as an operator would.
-    pub(super) fn stop(mut self) -> Result<()> {
-        for member in &mut self.members {
-            if member.try_wait()?.is_none() {
-                signal(member.id(), Signal::TERM);
-            }
+    pub(super) fn stop(mut self) {
+        self.members.retain(|member| member.pid().is_some());
+        for pid in self.members.iter().filter_map(Member::pid) {
+            signal(pid, Signal::TERM);
         }
         for member in &mut self.members {
             member.ends();
         }
-        Ok(())
     }
 
-    fn spawn(&self, at: usize) -> Result<Process> {
-        let folder = self.folder().join((at + 1).to_string());
-        fs::create_dir_all(&folder)?;
-        let (own, mut dialled) = (self.ports[at], self.ports.clone());
-        for (ports, line) in dialled.iter_mut().zip(&self.lines) {
-            ports.peer = line.address.parse::<SocketAddr>()?.port();
+    /// Kills a member if it runs, and starts it.
+    pub(super) fn restart(&mut self, at: usize) -> Result<()> {
+        self.kill(at);
+        let own = &self.members[at];
+        let mut dialled = Vec::from_iter(self.members.iter().map(|it| it.http.clone()));
+        for (address, line) in dialled.iter_mut().zip(&self.lines) {
+            address.clone_from(&line.address);
         }
         let mut command = match self.kind {
             Kind::ZooKeeper => {
                 // ZooKeeper listens at its own entry.
-                dialled[at] = own;
-                zookeeper::command(
-                    &folder,
-                    at,
-                    &dialled,
-                    self.setup.certificates.as_deref(),
-                    self.setup.heap_gib,
-                )?
+                dialled[at].clone_from(&own.http);
+                let servers = self.members.iter().zip(&dialled);
+                let servers: String = servers.map(|(it, at)| it.server_line(at, &it.zk)).collect();
+                let tls = self
+                    .setup
+                    .certificates
+                    .as_deref()
+                    .zip(Some(self.secure_ports[at]));
+                zookeeper::command(own, &servers, tls, self.setup.heap_gib)?
             }
-            Kind::Otterkeeper => otterkeeper(&self.setup, &folder, (at, own), &dialled),
+            Kind::Otterkeeper => otterkeeper(&self.setup, own, &dialled),
         };
         if let Some(library) = &self.setup.library {
             command
                 .env("LD_PRELOAD", library)
                 .env("OTTERKEEPER_SYNC_US", "1000");
         }
-        launch(&mut command, &folder)
+        launch(&mut self.members[at], command)
     }
 }
 
-/// Starts a member with a log file in `folder`.
-pub(super) fn launch(command: &mut Command, folder: &Path) -> Result<Process> {
+/// Three members in an empty folder.
+pub(super) fn members(folder: &Path) -> Result<Vec<Member>> {
+    if folder.exists() {
+        fs::remove_dir_all(folder)?;
+    }
+    fs::create_dir_all(folder)?;
+    Ok((1..=MEMBERS as u64)
+        .map(|id| Member::new(id, folder))
+        .collect())
+}
+
+/// Starts a member whose log outlasts the run.
+pub(super) fn launch(member: &mut Member, command: Command) -> Result<()> {
     let log = File::options()
         .create(true)
         .append(true)
-        .open(folder.join("log"))?;
-    command
-        .stdin(Stdio::null())
-        .stdout(log.try_clone()?)
-        .stderr(log);
-    // The member ends with this process, even if this process is killed. Only Linux can do so.
-    #[cfg(target_os = "linux")]
-    // SAFETY: between fork and exec only one system call that touches no memory is made.
-    unsafe {
-        command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(nix::sys::signal::SIGKILL)?));
-    }
-    command
-        .spawn()
-        .map(Process::from)
-        .with_context(|| format!("cannot start {}", command.get_program().display()))
+        .open(member.data.with_extension("log"))?;
+    let errors = log.try_clone()?;
+    member.start_with(command, |command| {
+        // The member ends with this process, even if this process is killed. Only Linux can do so.
+        #[cfg(target_os = "linux")]
+        // SAFETY: between fork and exec only one system call that touches no memory is made.
+        unsafe {
+            command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(nix::sys::signal::SIGKILL)?));
+        }
+        command.stdout(log).stderr(errors)
+    });
+    Ok(())
 }
 
-fn otterkeeper(
-    setup: &Setup,
-    folder: &Path,
-    (at, own): (usize, Ports),
-    members: &[Ports],
-) -> Command {
-    let [http, zk] = [own.peer, own.client].map(loopback);
-    let peers = Vec::from_iter(members.iter().map(|it| loopback(it.peer)));
-    let mut command = serve(&setup.program);
+fn otterkeeper(setup: &Setup, member: &Member, peers: &[String]) -> Command {
+    let mut command = member.otterkeeper(&setup.program, &peer_flags(peers));
     command
-        .args(member_flags(
-            at as u64 + 1,
-            &folder.join("data"),
-            &http,
-            &zk,
-        ))
-        .args(peer_flags(&peers))
         // All clients have one address.
         .args(["--connections-per-address", "20000"])
         .args(&setup.flags);
@@ -303,19 +283,4 @@ fn otterkeeper(
         command.args(["--allow-plain=clients,members", "--tls-client-auth=none"]);
     }
     command
-}
-
-fn loopback(port: u16) -> String {
-    format!("127.0.0.1:{port}")
-}
-
-/// Free ports for each member.
-pub(super) fn member_ports() -> Vec<Ports> {
-    let own = |ports: &[u16]| Ports {
-        client: ports[0],
-        peer: ports[1],
-        election: ports[2],
-        secure: ports[3],
-    };
-    free_ports(MEMBERS * 4).chunks_exact(4).map(own).collect()
 }

@@ -2,16 +2,14 @@
 //! package `etcd-load`.
 
 use core::time::Duration;
-use std::fs;
 use std::process::Command;
 use std::thread;
 
 use anyhow::{Context, Result};
-use otterkeeper_rig::child::Process;
+use otterkeeper_rig::member::{Member, zk_addresses};
 use serde_json::Value;
 
-use super::ensemble::{launch, member_ports};
-use super::zookeeper::Ports;
+use super::ensemble::{launch, members};
 use super::{Args, Cell};
 use crate::step::Step;
 
@@ -21,9 +19,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// Three processes, which end with this value.
 pub(super) struct Etcd {
-    members: Vec<Process>,
-    /// The clients' addresses.
-    servers: String,
+    members: Vec<Member>,
 }
 
 /// Builds the load generator.
@@ -37,37 +33,27 @@ impl Etcd {
     /// Starts all members with empty data, and waits until they serve.
     pub(super) fn start() -> Result<Self> {
         let folder = super::folder().join("etcd");
-        if folder.exists() {
-            fs::remove_dir_all(&folder)?;
-        }
-        let ports = member_ports();
-        let url = |port: u16| format!("http://127.0.0.1:{port}");
-        let named = |(at, own): (usize, &Ports)| format!("{at}={}", url(own.peer));
-        let cluster: Vec<String> = ports.iter().enumerate().map(named).collect();
         let mut etcd = Self {
-            members: Vec::new(),
-            servers: ports
-                .iter()
-                .map(|own| format!("127.0.0.1:{}", own.client))
-                .collect::<Vec<_>>()
-                .join(","),
+            members: members(&folder)?,
         };
-        for (at, own) in ports.iter().enumerate() {
-            let folder = folder.join(at.to_string());
-            fs::create_dir_all(&folder)?;
+        let url = |address: &str| format!("http://{address}");
+        let named = |it: &Member| format!("{}={}", it.id, url(&it.http));
+        let cluster: Vec<String> = etcd.members.iter().map(named).collect();
+        for own in &mut etcd.members {
             let mut command = Command::new("etcd");
-            command.args(["--name", &at.to_string(), "--data-dir"]);
-            command.arg(folder.join("data"));
+            command
+                .args(["--name", &own.id.to_string(), "--data-dir"])
+                .arg(&own.data);
             for (flag, value) in [
-                ("--listen-client-urls", url(own.client)),
-                ("--advertise-client-urls", url(own.client)),
-                ("--listen-peer-urls", url(own.peer)),
-                ("--initial-advertise-peer-urls", url(own.peer)),
+                ("--listen-client-urls", url(&own.zk)),
+                ("--advertise-client-urls", url(&own.zk)),
+                ("--listen-peer-urls", url(&own.http)),
+                ("--initial-advertise-peer-urls", url(&own.http)),
                 ("--initial-cluster", cluster.join(",")),
             ] {
                 command.args([flag, &value]);
             }
-            etcd.members.push(launch(&mut command, &folder)?);
+            launch(own, command)?;
         }
         let mut last = None;
         for _ in 0..ATTEMPTS {
@@ -100,7 +86,7 @@ impl Etcd {
             "--value-bytes",
         ];
         let mut command = Command::new(crate::target("release/etcd-load"));
-        command.args(["--servers", &self.servers]);
+        command.args(["--servers", &zk_addresses(&self.members).join(",")]);
         for (name, number) in NAMES.iter().zip(numbers) {
             command.args([name, &*number.to_string()]);
         }

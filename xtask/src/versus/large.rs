@@ -141,7 +141,7 @@ impl<'a> Run<'a> {
     /// Deletes the data, which takes gigabytes. The logs stay.
     fn end(mut self) -> Result<()> {
         for at in 0..3 {
-            self.ensemble.kill(at)?;
+            self.ensemble.kill(at);
             fs::remove_dir_all(self.ensemble.data(at))?;
         }
         Ok(())
@@ -210,7 +210,7 @@ impl<'a> Run<'a> {
     }
 
     fn kill_all(&mut self) -> Result<Figures> {
-        (0..3).try_for_each(|at| self.ensemble.kill(at))?;
+        (0..3).for_each(|at| self.ensemble.kill(at));
         let begun = Instant::now();
         (0..3).try_for_each(|at| self.ensemble.restart(at))?;
         wait_until(|| write(&self.leader()?))?;
@@ -223,7 +223,7 @@ impl<'a> Run<'a> {
     /// Kills a follower, which misses some writes, and waits until it has applied a new one.
     fn restart(&mut self, missed: u32, megabytes: u32, quiet: f64) -> Result<Figures> {
         let (at, count) = ((self.ensemble.leader()? + 1) % 3, self.args.znodes);
-        self.ensemble.kill(at)?;
+        self.ensemble.kill(at);
         let writes = (0..missed).map(|number| {
             let path = trees::long((trees::random(number) % u64::from(count)) as u32, count);
             client::set(&path, &trees::value(!number, 47))

@@ -116,17 +116,17 @@ pub(super) fn measure(kinds: &[Kind]) -> Result<bool> {
         let ensemble = Ensemble::start(kind)?;
         settled(&ensemble)?;
         connections(&ensemble, &mut figures)?;
-        ensemble.stop()?;
+        ensemble.stop();
         say(&format!(".... znodes of {}", kind.name()));
         let ensemble = Ensemble::start(kind)?;
         settled(&ensemble)?;
         znodes(&ensemble, &mut figures)?;
-        ensemble.stop()?;
+        ensemble.stop();
         say(&format!(".... a large tree in {}", kind.name()));
         let mut ensemble = Ensemble::start(kind)?;
         ready(&ensemble)?;
         large_tree(&mut ensemble, &mut figures)?;
-        ensemble.stop()?;
+        ensemble.stop();
         measured.push((kind, figures));
     }
     println!("\n{}\n", table(&measured));

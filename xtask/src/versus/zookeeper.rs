@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Result, bail};
-use otterkeeper_rig::zookeeper::{SERVER, configure, java};
+use anyhow::Result;
+use otterkeeper_rig::member::Member;
+use otterkeeper_rig::zookeeper::java;
 
 use crate::install;
 use crate::step::Step;
@@ -92,49 +93,27 @@ fn jars() -> PathBuf {
     super::folder().join("jars")
 }
 
-/// The ports of one member.
-#[derive(Clone, Copy)]
-pub(super) struct Ports {
-    pub(super) client: u16,
-    pub(super) peer: u16,
-    pub(super) election: u16,
-    pub(super) secure: u16,
-}
-
-/// The command that runs member `at` of these members. Settings are ZooKeeper's defaults, except for the
-/// limit on connections and the admin server, which has no part in the measurement.
+/// The command that runs a member among these `server.N` lines. Settings are ZooKeeper's defaults,
+/// except for the limit on connections and the admin server, which has no part in the measurement.
+/// `tls` is the folder of the certificates, and the secure port.
 pub(super) fn command(
-    folder: &Path,
-    at: usize,
-    members: &[Ports],
-    certificates: Option<&Path>,
+    member: &Member,
+    servers: &str,
+    tls: Option<(&Path, u16)>,
     heap_gib: u32,
 ) -> Result<Command> {
-    let Some(own) = members.get(at) else {
-        bail!("there is no member {at}");
-    };
-    fs::create_dir_all(folder)?;
-    let mut config = format!(
-        "tickTime=2000\ninitLimit=10\nsyncLimit=5\nclientPort={}\n\
-         clientPortAddress=127.0.0.1\nmaxClientCnxns=0\n",
-        own.client
-    );
-    for (at, member) in members.iter().enumerate() {
-        let Ports { peer, election, .. } = member;
-        config += &format!("server.{}=127.0.0.1:{peer}:{election}\n", at + 1);
-    }
-    if let Some(certificates) = certificates {
+    let mut config =
+        format!("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\n{servers}");
+    if let Some((certificates, port)) = tls {
         let read = |name| fs::read_to_string(certificates.join(name));
-        let store = folder.join("store.pem");
+        let store = member.data.with_extension("pem");
         fs::write(&store, read("server-key.pem")? + &read("server.pem")?)?;
         config += &format!(
-            "secureClientPort={}\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.location={}\nssl.clientAuth=none\n\
+            "secureClientPort={port}\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.location={}\nssl.clientAuth=none\n\
              serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n",
-            own.secure,
             store.display()
         );
     }
-    let mut command = java(&format!("{}/*", jars().display()), &format!("{heap_gib}g"));
-    command.arg(SERVER).arg(configure(folder, at + 1, &config)?);
-    Ok(command)
+    let java = java(&format!("{}/*", jars().display()), &format!("{heap_gib}g"));
+    Ok(member.zookeeper(java, &config))
 }

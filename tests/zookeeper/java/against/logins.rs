@@ -3,10 +3,9 @@
 
 use std::process::Command;
 
-use otterkeeper_rig::zookeeper::{SERVER, configure};
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::kdc::Kdc;
-use otterkeeper_tests::process::{Process, free_ports, otterkeeper, temp_folder, wait_until, word};
+use otterkeeper_tests::process::{Member, otterkeeper, temp_folder, wait_until, word};
 
 use crate::security::logins::{ENSEMBLE_PROVIDER, printed, with_zoo_cfg};
 use crate::zookeeper::java::servers;
@@ -31,11 +30,10 @@ fn identities(lines: &str, jaas: &str, flags: &str, logins: &[&str]) -> Vec<Stri
          -Dzookeeper.server.principal=zookeeper/localhost",
         jaas.display()
     );
-    let (folder, port) = (temp_folder(), free_ports(1)[0]);
-    let lines = &format!("clientPort={port}\nclientPortAddress=127.0.0.1\n{lines}");
-    let zoo_cfg = configure(folder.path(), 1, lines).expect("there is room");
-    let _zookeeper = Process::logged("ZooKeeper", java(&flags).arg(SERVER).arg(zoo_cfg));
-    let theirs = format!("127.0.0.1:{port}");
+    let folder = temp_folder();
+    let mut zookeeper = Member::new(1, folder.path());
+    zookeeper.start(zookeeper.zookeeper(java(&flags), lines));
+    let theirs = zookeeper.zk.clone();
     let serves = |answer: &String| answer.contains("Mode: standalone");
     wait_until("ZooKeeper serves", || word(&theirs, "srvr"), serves);
 

@@ -9,7 +9,7 @@ use std::fs;
 use std::process::Command;
 
 use otterkeeper_rig::relay::Relay;
-use otterkeeper_rig::zookeeper::SERVER;
+use otterkeeper_rig::zookeeper;
 use otterkeeper_tests::process::{Process, Signal, free_ports, wait_until, word};
 use otterkeeper_tests::workspace::root;
 
@@ -126,8 +126,17 @@ impl Machines {
     }
 
     /// The plain client ports of the old machines, past any firewall.
-    pub(super) fn zookeeper_addresses(&self) -> [String; 3] {
+    fn zookeeper_addresses(&self) -> [String; 3] {
         OLD.map(|machine| self.at(machine, self.ports[0]))
+    }
+
+    /// Where clients reach the old machines once any firewall is gone.
+    pub(super) fn old_client_addresses(&self) -> [String; 3] {
+        if self.doors.is_empty() {
+            OLD.map(|machine| self.at(machine, self.ports[1]))
+        } else {
+            self.zookeeper_addresses()
+        }
     }
 
     /// What clients are given: the old machines, and the new ones if a firewall is going to close those.
@@ -190,9 +199,8 @@ impl Machines {
 
     fn start_zookeeper(&mut self, machine: Machine) {
         let mut java = self.java();
-        java.args(&self.java)
-            .arg(SERVER)
-            .arg(self.operator.on(machine, ZOO_CFG));
+        java.args(&self.java);
+        let mut java = zookeeper::server(java, self.operator.on(machine, ZOO_CFG).as_ref());
         let server = Process::logged(&format!("ZooKeeper on machine {machine}"), &mut java);
         self.zookeepers.insert(machine, server);
     }

@@ -8,7 +8,7 @@ use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::kdc::{Kdc, REALM};
 
 use super::machines::{Machines, Site};
-use super::{MIRROR, SWAP, move_over};
+use super::{MIRROR, SWAP, go_back, move_over};
 
 const PASSWORD: &str = "changeit";
 const SERVICE: &str = "zookeeper/localhost";
@@ -77,7 +77,7 @@ fn login(kdc: &Kdc, file: &Path, section: &str, principal: &str) -> Vec<String> 
     ]
 }
 
-/// Follows a section at a site whose clients use TLS and log in with Kerberos.
+/// Follows a section, and then the way back, at a site whose clients use TLS and log in with Kerberos.
 fn move_securely(section: &str, site: Site, credentials: &Credentials) {
     let kdc = Kdc::start();
     let jaas = |section, principal| {
@@ -104,7 +104,9 @@ fn move_securely(section: &str, site: Site, credentials: &Credentials) {
     ]);
     let mut java = jaas("Client", "ann");
     java.extend(properties.iter().map(|it| format!("-Dzookeeper.{it}")));
-    move_over(&mut machines, section, &java).assert_sessions_survived();
+    let outcome = move_over(&mut machines, section, &java);
+    go_back(&mut machines, &outcome, &java);
+    outcome.assert_sessions_survived();
 }
 
 #[test]

@@ -274,7 +274,7 @@ impl<'a> Stage<'a> {
             (self.ensemble.leader()? + 1) % 3,
             MISSED.0 * self.args.scale,
         );
-        self.ensemble.kill(place)?;
+        self.ensemble.kill(place);
         let (mut writer, data) = (Client::open(&leader)?, vec![7; MISSED.1]);
         for first in (0..count).step_by(100) {
             let mut numbers = first..first + 100;
