@@ -31,6 +31,7 @@ use alloc::vec::Vec;
 
 pub use self::event::{Call, CallEnd, ClientEvent, EventDetail, LossReason, SimEvent};
 pub use self::hard_paths::HardPaths;
+pub(crate) use self::intervention::looped_recipe;
 pub use self::intervention::{SimAction, TimedAction};
 pub use self::profile::{DiskProfile, Faults, LinkProfile, SimSettings, Workload};
 pub use self::swarm::digest_of_seed;
@@ -425,6 +426,19 @@ impl Sim {
     ) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
         let client = self.clients.get(&client);
         client.into_iter().flat_map(Client::standings)
+    }
+
+    /// The job that a client took last, or the values of the settings that it read last.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn application_input(&self, client: ClientId) -> Option<&str> {
+        self.clients.get(&client)?.application_input()
+    }
+
+    /// Whether [`SimAction::CutClient`] has cut a client's link.
+    #[must_use]
+    pub fn is_client_cut(&self, client: ClientId) -> bool {
+        self.net.is_client_cut(client)
     }
 
     /// The members of the group at a path, as a client's group watcher sees them.

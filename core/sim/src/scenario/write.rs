@@ -181,6 +181,14 @@ fn of_client(intervention: &SimAction) -> Option<String> {
         SimAction::HealClient(client) => (client, "heal".into()),
         SimAction::Client { client, request } => (client, request_text(request)?),
         SimAction::Recipe { client, wish } => (client, command_text(wish)?),
+        SimAction::Loop {
+            client,
+            command,
+            work,
+        } => (
+            client,
+            format!("loop {}us {}", work.0, command_text(command)?),
+        ),
         SimAction::Store {
             client,
             path,
@@ -271,6 +279,17 @@ fn command_text(command: &RecipeCommand) -> Option<String> {
         RecipeCommand::GiveBack { path } => ("give-back", path),
         RecipeCommand::Join { path } => ("join", path),
         RecipeCommand::Leave { path } => ("leave", path),
+        RecipeCommand::Read { path } => ("follow", path),
+        RecipeCommand::Change {
+            path,
+            version: None,
+            values,
+        } => {
+            let [(key, Some(value))] = &values[..] else {
+                return None;
+            };
+            return Some(format!("publish {path} {key}={value}"));
+        }
         RecipeCommand::Call { path } => ("roll", path),
         _ => return None,
     };

@@ -185,6 +185,14 @@ impl Sim {
             SimAction::Recipe { client, ref wish } => {
                 self.with_client(client, |client, context| client.command(context, wish));
             }
+            SimAction::Loop {
+                client,
+                ref command,
+                work,
+            } => self.with_client(client, |client, _| {
+                client.start_loop(now, command, work);
+                Ok(())
+            }),
             SimAction::Store {
                 client,
                 ref path,

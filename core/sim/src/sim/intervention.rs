@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{ClientId, FlightId};
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
-use crate::recipe::RecipeCommand;
+use crate::recipe::{RecipeCommand, RecipeKind};
 use crate::request::Request;
 
 /// A change to a running cluster. Variants that can be undone name their opposite.
@@ -241,6 +241,16 @@ pub enum SimAction {
     HealClient(ClientId),
     /// Like `Kill`, but the other members are not told, so they must wait for their timeouts.
     Unplug(NodeId),
+    /// Makes a client give a command whenever its recipe is idle, also after a restart.
+    Loop {
+        /// The client.
+        client: ClientId,
+        /// `Put`, `Take`, `Lock`, `Stand`, `Join`, `Call` or `Read`. Others have no effect. A
+        /// producer numbers its values, and a lock's holder writes to the store with its token.
+        command: RecipeCommand,
+        /// How long it takes to produce a value, to finish a job, or to work under a lock.
+        work: Span,
+    },
 }
 
 impl SimAction {
@@ -343,6 +353,7 @@ impl SimAction {
             | Self::PauseClient(_)
             | Self::ResumeClient(_)
             | Self::Recipe { .. }
+            | Self::Loop { .. }
             | Self::Workload { .. }
             | Self::OpenClientWith { .. }
             | Self::Store { .. }
@@ -352,6 +363,20 @@ impl SimAction {
             | Self::Faults(_) => Vec::new(),
         }
     }
+}
+
+/// The recipe that a command starts, if [`SimAction::Loop`] can run it.
+pub(crate) const fn looped_recipe(command: &RecipeCommand) -> Option<RecipeKind> {
+    Some(match command {
+        RecipeCommand::Put { .. } => RecipeKind::Producer,
+        RecipeCommand::Take { .. } => RecipeKind::Consumer,
+        RecipeCommand::Lock { .. } => RecipeKind::Lock,
+        RecipeCommand::Stand { .. } => RecipeKind::Election,
+        RecipeCommand::Join { .. } => RecipeKind::Member,
+        RecipeCommand::Call { .. } => RecipeKind::Roll,
+        RecipeCommand::Read { .. } => RecipeKind::Reader,
+        _ => return None,
+    })
 }
 
 /// An intervention with its moment in the run.

@@ -13,7 +13,7 @@ use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeStatus};
 use crate::request::{CreateMode, Op, Read, ReadKind, Request};
 use crate::scenario::format::client_name;
-use crate::sim::{ClientId, ClientView, Sim, SimAction};
+use crate::sim::{ClientId, ClientView, Sim, SimAction, looped_recipe};
 
 /// The priority of values that scripts put into a queue.
 const PRIORITY: u16 = 100;
@@ -80,7 +80,9 @@ pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, Strin
 ///   `a set-if 0 /x v`, `a get /x`, `a latest /x`, `a delete /x`, `a ls /`, `a sync`.
 /// - Watches: `a watch /x`, `a get-watch /x`, `a ls-watch /x`.
 /// - Recipes: `a lock /l`, `a unlock /l`, `a stand /e`, `a withdraw /e`, `a put /q v`, `a take /q`,
-///   `a finish /q`, `a give-back /q`, `a join /g`, `a leave /g`, `a roll /g`.
+///   `a finish /q`, `a give-back /q`, `a join /g`, `a leave /g`, `a roll /g`,
+///   `a follow /settings`, `a publish /settings key=v`.
+/// - Applications: `a loop 2s take /q`, as in [`SimAction::Loop`].
 /// - Stores: `a store /l v`, and `a store-fenced /l v` to check the fencing token.
 pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimAction, String> {
     let client = named(name);
@@ -99,6 +101,16 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
             return Ok(SimAction::OpenClient { client, node });
         }
         ["at", ids, ref how @ ..] => return open(sim, client, list(sim, ids)?, how),
+        ["loop", work, ref rest @ ..] => {
+            let command = command(rest).filter(|it| looped_recipe(it).is_some());
+            let command =
+                command.ok_or("only put, take, lock, stand, join, roll and follow can loop")?;
+            return Ok(SimAction::Loop {
+                client,
+                command,
+                work: span(work)?,
+            });
+        }
         ["close"] => return Ok(SimAction::CloseClient(client)),
         ["kill"] => return Ok(SimAction::KillClient(client)),
         ["cut"] => return Ok(SimAction::CutClient(client)),
@@ -190,6 +202,15 @@ fn command(words: &[&str]) -> Option<RecipeCommand> {
         ("give-back", None) => RecipeCommand::GiveBack { path },
         ("join", None) => RecipeCommand::Join { path },
         ("leave", None) => RecipeCommand::Leave { path },
+        ("follow", None) => RecipeCommand::Read { path },
+        ("publish", Some(setting)) => {
+            let (key, value) = setting.split_once('=')?;
+            RecipeCommand::Change {
+                path,
+                version: None,
+                values: Vec::from([(key.into(), Some(value.into()))]),
+            }
+        }
         ("roll", None) => RecipeCommand::Call { path },
         _ => return None,
     })

@@ -3,6 +3,7 @@
 //! it (`answers`).
 
 mod answers;
+mod application;
 mod interventions;
 mod persistent;
 mod watches;
@@ -15,6 +16,7 @@ use alloc::vec::Vec;
 use litemap::LiteMap;
 use otterkeeper_node::internal::remove_window;
 
+use self::application::Application;
 use self::interventions::Intent;
 use self::persistent::PersistentWatches;
 use self::watches::Watches;
@@ -122,6 +124,7 @@ pub(crate) struct Client {
     firsts: LiteMap<u64, (Since, Index)>,
     worker: Option<Worker>,
     recipes: recipe::RecipeSet,
+    application: Application,
     pub(crate) crowd: Option<Box<Crowd>>,
     /// What has arrived since the process was paused. `None` while the process runs.
     paused: Option<VecDeque<PacketBody>>,
@@ -181,6 +184,7 @@ impl Client {
             firsts: LiteMap::new(),
             worker,
             recipes: recipe::RecipeSet::default(),
+            application: Application::default(),
             crowd: None,
             paused: None,
             was_frozen: false,
@@ -195,6 +199,7 @@ impl Client {
             calls: gone.calls,
             judged: gone.judged,
             last_tag: gone.last_tag,
+            application: gone.application.restarted(),
             ..Self::new(start, None)
         }
     }
@@ -286,7 +291,11 @@ impl Client {
     pub(crate) fn deadline(&self) -> Time {
         match self.paused {
             Some(_) => Time::NEVER,
-            None => self.core.deadline().min(self.works()),
+            None => self
+                .core
+                .deadline()
+                .min(self.works())
+                .min(self.loops_deadline()),
         }
     }
 
@@ -322,7 +331,7 @@ impl Client {
         if self.core.deadline() <= context.now {
             self.input(context, Input::Wake)?;
         }
-        Ok(())
+        self.run_loops(context)
     }
 
     pub(crate) fn pace(&mut self, interval: Span) {
@@ -413,6 +422,7 @@ impl Client {
                 }
             }
         }
+        self.plan_loops(context.now);
         Ok(())
     }
 
@@ -427,6 +437,9 @@ impl Client {
             context.oracle.intervened(&request);
             inputs.push_back(self.new_call(request));
             self.recipes.asked(place, self.last_call);
+        }
+        for event in &wanted.told {
+            self.application.observe(event);
         }
         let events = wanted.told.into_iter().map(ClientEvent::Recipe);
         context.events.extend(events);

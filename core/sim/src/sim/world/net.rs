@@ -147,14 +147,18 @@ impl Net {
 
     /// Holds back all messages from and to a client, as TCP does while a link is down.
     pub(crate) fn cut_client(&mut self, id: ClientId) {
-        if !self.cut_clients.contains(&id) {
+        if !self.is_client_cut(id) {
             self.cut_clients.push(id);
             self.deliver_at(Time::NEVER, End::Client(id));
         }
     }
 
+    pub(crate) fn is_client_cut(&self, id: ClientId) -> bool {
+        self.cut_clients.contains(&id)
+    }
+
     pub(crate) fn heal_client(&mut self, now: Time, id: ClientId) {
-        if self.cut_clients.contains(&id) {
+        if self.is_client_cut(id) {
             self.cut_clients.retain(|it| *it != id);
             self.deliver_at(now, End::Client(id));
         }
@@ -282,7 +286,7 @@ impl Net {
         let latest = &mut self.streams.entry(conn).or_default()[direction];
         let arrives = (now + delay).max(*latest);
         *latest = arrives;
-        let is_cut = |end| matches!(end, End::Client(id) if self.cut_clients.contains(&id));
+        let is_cut = |end| matches!(end, End::Client(id) if self.is_client_cut(id));
         let arrives = if is_cut(from) || is_cut(to) {
             Time::NEVER
         } else {

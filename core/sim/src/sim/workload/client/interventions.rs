@@ -112,6 +112,8 @@ impl Client {
                 } => self.store(context, &path, &value, fenced),
             }
         }
+        // The process does not know yet how long it has slept.
+        self.run_loops(context)?;
         for cargo in inbox.into_iter().flatten() {
             self.arrive(context, cargo)?;
         }
