@@ -430,35 +430,21 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("every rule that is broken on purpose costs what the page says", async () => {
+  test("the released addresses of the rules lead to their challenges", async () => {
     const page = await open();
     await quick(page);
     await page.evaluate(() => { location.hash = "#/rule"; });
     assert.equal(await page.locator(".choice").first().getAttribute("data-testid"), "rule-forget-vote");
     const keys = await page.locator('.choice[data-testid^="rule-"]').evaluateAll((all) => all.map((one) => one.dataset.testid));
     assert.equal(keys.length, 7);
-    for (const key of keys) {
-      await page.getByTestId(key).click();
-      await page.getByTestId("lesson-show").click();
-      await page.getByTestId("fell").waitFor().catch((late) => {
-        throw new Error(`${key}: ${late}`);
-      });
-      const broken = page.locator('[data-testid^="invariant-"][data-state="broken"]');
-      // Two of them cost progress, which no invariant covers. A broken invariant may appear after the sentence.
-      const quiet = ["rule-equal-timeouts", "rule-no-pre-vote"].includes(key);
-      if (quiet) assert.equal(await broken.count(), 0, key);
-      else await broken.first().waitFor({ state: "attached" });
-      await page.getByTestId("lesson-list").click();
-    }
     await page.close();
     const linked = await open(`${home}#/rule/own-fsync`);
-    assert.equal(await linked.getByTestId("lesson-step").getAttribute("data-step"), "break");
-    // The exercises belong to Learn.
+    await linked.getByTestId("move-slow-1").waitFor();
     const pressed = async (key) => (await linked.getByTestId(key).getAttribute("aria-current")) === "page";
     assert.deepEqual([await pressed("learn"), await pressed("sandbox")], [true, false]);
     await linked.getByTestId("learn").click();
     await linked.locator('.choice[data-testid="lesson-roles"]').waitFor();
-    assert.equal(await linked.getByTestId("lesson-step").count(), 0);
+    assert.equal(await linked.getByTestId("challenge").count(), 0);
     assert.ok(await pressed("learn"));
     await linked.close();
   });
@@ -589,59 +575,6 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await press(page, "Escape");
     assert.equal(await focused(), "export");
     assert.equal(await page.getByTestId("export").getAttribute("aria-expanded"), "false");
-    await page.close();
-  });
-
-  for (const [rule, needed] of [["old-term", 5], ["no-log-check", 3]]) {
-    test(`a broken rule shows the shortest damage, and plays it ${rule}`, async () => {
-      const page = await open(`${home}#/rule/${rule}`);
-      await quick(page);
-      await page.getByTestId("lesson-show").click();
-      const damage = page.getByTestId("damage");
-      await damage.waitFor();
-      const count = async (name) => Number(await damage.getAttribute(`data-${name}`));
-      const [before, after] = [await count("before"), await count("after")];
-      console.log(`* ${before} interventions, ${after} needed`);
-      assert.ok(0 < after && after <= before);
-      assert.equal(await damage.locator("li").count(), after);
-      await page.getByTestId("damage-play").click();
-      await page.waitForSelector('[data-testid="invariant-leader-completeness"][data-state="broken"]');
-      const nodes = await page.locator('[data-testid^="node-"][data-role]').count();
-      assert.equal(nodes, needed);
-      assert.match(await page.getByTestId("damage").innerText(), new RegExp(`${nodes} nodes are enough`));
-      await page.close();
-    });
-  }
-
-  test("a run is found, opens as any other and has a link", async () => {
-    const page = await settled();
-    await page.getByTestId("tab-runs").click();
-    await page.getByTestId("find-two-leaders").click();
-    await page.getByTestId("find-outcome").waitFor();
-    await page.waitForFunction(() => document.querySelectorAll('[data-role="leader"]').length === 2);
-    const here = await moment(page);
-    await page.getByTestId("share").click();
-    await page.waitForFunction(() => location.hash.includes("run"));
-    const other = await open(await page.evaluate(() => location.href));
-    await other.waitForFunction((digest) => window.otterkeeper.digest() === digest, here.digest);
-    await other.close();
-    // A visitor who stops the search gets the best result so far; time goes on meanwhile.
-    // The page itself presses the button: on a busy machine the search could end before the test finds it.
-    await page.evaluate(() => {
-      const look = (done) => {
-        if (document.querySelector("[data-testid=find-state] progress")?.value > 2) {
-          document.querySelector("[data-testid=cancel]").click();
-          done();
-        } else requestAnimationFrame(() => look(done));
-      };
-      window.cancelled = new Promise(look);
-    });
-    await page.getByTestId("find-outage").click();
-    await page.evaluate(() => window.cancelled);
-    await page.getByTestId("find-outcome").waitFor();
-    assert.match(await page.getByTestId("find-outcome").innerText(), /\d+ ms/);
-    await page.waitForFunction(() => document.querySelectorAll('[data-role="down"]').length === 1);
-    await allHold(page);
     await page.close();
   });
 

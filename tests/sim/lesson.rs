@@ -27,11 +27,8 @@ fn www() -> std::path::PathBuf {
 }
 
 fn lessons() -> Vec<Lesson> {
-    let folders = ["lessons", "rules"].map(|folder| www().join(folder));
-    let files = folders.map(|folder| fs::read_dir(folder).expect("the folder is there"));
-    let mut paths: Vec<_> = files
-        .into_iter()
-        .flatten()
+    let mut paths: Vec<_> = fs::read_dir(www().join("lessons"))
+        .expect("the folder is there")
         .map(|file| file.expect("it can be listed").path())
         .collect();
     paths.sort();

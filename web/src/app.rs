@@ -177,7 +177,7 @@ impl Component for App {
             };
         }
         // A link or a message has no menu: what is known of it stands in a corner of the stage.
-        let is_covered = !model.shows_panels() || narrow && tab != Tab::Inspect;
+        let is_covered = !model.ui.more || narrow && tab != Tab::Inspect;
         let has_card = matches!(
             model.focus.selection,
             Some(Selection::Message(_) | Selection::Link(..))
@@ -236,7 +236,7 @@ impl App {
             _ => html! { <Inspect ..of(Part::Right) /> },
         };
         html! {
-            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.course.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.ui.more.then_some("")} data-fast={(model.playback.playing && model.is_fast()).then_some("")}>
+            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.course.learning { "learn" } else { "sandbox" }} data-more={model.ui.more.then_some("")} data-fast={(model.playback.playing && model.is_fast()).then_some("")}>
                 <div class="left">
                     { if model.course.learning { html! { <Lesson ..of(Part::Story) /> } } else { html! {} } }
                     <Story ..of(Part::Story) /><Network ..of(Part::Frame) />
@@ -244,7 +244,7 @@ impl App {
                 <div class="centre"><Stage ..of(Part::Stage) /><Dock ..of(Part::Story) />{ floating }</div>
                 <Logs ..of(Part::Logs) />
                 { self.tabs(model) }
-                <div class="slot">{ right }</div>
+                <div class="slot" id="slot">{ right }</div>
             </main>
         }
     }

@@ -44,8 +44,9 @@ fn main() -> ExitCode {
             measure,
             picture,
             publish,
+            addresses,
             ..
-        } => web::web(measure, picture, publish.as_deref()),
+        } => web::web(measure, picture, publish.as_deref(), &addresses),
         Command::Npm { measure } => npm::npm(measure),
         Command::Dist => dist::dist(),
         Command::Crates => crates::crates(),
@@ -91,6 +92,8 @@ enum Command {
         /// builds, so that old links keep working
         #[arg(long, value_name = "FOLDER", conflicts_with = "measure")]
         publish: Option<PathBuf>,
+        #[command(flatten)]
+        addresses: web::Addresses,
     },
     /// Runs real clusters under load while members are killed, paused, partitioned and replaced, and checks every
     /// reply to the clients. Writes a timeline of each run to target/nemesis

@@ -191,14 +191,21 @@ fn write_texts(page: &Path) -> Result<()> {
 fn optimise(program: &Path, module: &Path) -> Result<()> {
     Step::new("optimise the page", program)
         // A function that is written out at its only call is no longer like its copies, which pack well.
-        .args(&["--no-inline=*", "-Oz"])
-        // A second pass finds what the first has made possible.
-        .args(&["-Oz"])
+        .args(&["--no-inline=*"])
+        // These passes shorten the module by removing repetition that compresses to almost nothing.
+        .args(&[
+            "--skip-pass=local-cse",
+            "--skip-pass=merge-similar-functions",
+        ])
+        // The first KiB is the far end of the stack, so small offsets can be folded into accesses.
+        .args(&["--low-memory-unused", "-Oz"])
+        // Rebuilding the control flow saves half a percent, and needs two passes to clean up.
+        .args(&["--flatten", "--rereloop", "-Oz", "-Oz"])
         // Copies of one generic function are alike: beside each other they are within gzip's window of 32 KiB.
         .args(&["--reorder-functions-by-name", "--strip-debug"])
         .args(&BROWSER_FEATURES)
         .args(&[module, Path::new("-o"), module])
-        .limit(Duration::from_secs(600))
+        .limit(Duration::from_secs(1_200))
         .run()
         .map(drop)
 }

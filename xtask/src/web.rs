@@ -9,6 +9,7 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result};
 
+pub(crate) use self::publish::Addresses;
 use crate::files::files;
 use crate::screen::{self, say};
 use crate::{install, page, step};
@@ -18,7 +19,12 @@ const GZIP: &str = "gz";
 const BROTLI: &str = "br";
 
 /// `cargo xtask web`.
-pub(crate) fn web(measure: bool, picture: bool, publish: Option<&Path>) -> Result<ExitCode> {
+pub(crate) fn web(
+    measure: bool,
+    picture: bool,
+    publish: Option<&Path>,
+    addresses: &Addresses,
+) -> Result<ExitCode> {
     if measure {
         screen::use_stderr();
     }
@@ -49,7 +55,7 @@ pub(crate) fn web(measure: bool, picture: bool, publish: Option<&Path>) -> Resul
         total(Some(BROTLI))?
     ));
     if let Some(folder) = publish {
-        publish::publish(&page, folder, page::compress)?;
+        publish::publish(&page, folder, addresses, page::compress)?;
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -97,7 +97,7 @@ export function front({ open, home, browser }) {
       ["sandbox", "[data-testid=kill-leader]", "#/playground"],
       ["sandbox?note=Why", "[data-testid=note]", "#/playground"],
       ["majority/1/text", ".logs", "#/learn/majority/1"],
-      ["tree/lock", "[data-testid=move-store]", "#/tree/lock"],
+      ["tree/lock", "[data-testid=move-store-late]", "#/tree/lock"],
       ["challenge/crown", "#challenge", "#/challenge/crown"],
     ]) {
       const page = await visit({ where: `#/embed/${place}`, panels: "all", reducedMotion: "reduce" });
@@ -246,13 +246,15 @@ export function front({ open, home, browser }) {
     await page.getByTestId("write").click();
     await ahead(page, 2 * SECOND);
     await page.getByTestId("nav-znodes").click();
+    await page.getByTestId("paused").waitFor();
+    await page.getByTestId("more").click();
+    await page.getByTestId("tab-clients").click();
     const type = async (line, us = SECOND / 2) => {
       await page.getByTestId("command").fill(line);
       await page.getByTestId("command").press("Enter");
       await ahead(page, us);
     };
     for (const line of ["b at 1 timeout 4s", "c at 2", "b lock /lock", "c lock /lock"]) await type(line);
-    await page.getByTestId("paused").waitFor();
     await inSight(page, ["box:/lock", "guest-B", "guest-C", "padlock", "bell"]);
     await page.getByTestId("tree-stage").getByText("lock-1", { exact: true }).waitFor();
     assert.equal(await page.getByTestId("thread").count(), 2);

@@ -135,10 +135,14 @@ export function history({ open, settled, home }) {
   });
 
   test("an answer that fits no possible order is found, and the strip leads to it", async () => {
-    const page = await open(`${home()}#/rule/deposed-reads`);
-    for (let press = 0; press < 5; press += 1) await page.keyboard.press("]");
-    await page.getByTestId("lesson-show").click();
-    await page.getByTestId("fell").waitFor();
+    const page = await open();
+    const script = "nodes 3 seed 1 election 200ms+600s planted read-unconfirmed\ncampaign 1\nevent 900 at 200ms";
+    await page.evaluate((text) => window.otterkeeper.load(new TextEncoder().encode(text)), script);
+    await page.waitForFunction(() => window.otterkeeper.now() >= 200_000);
+    for (const line of ["a at 1", "b at 2", "a create /x old", "isolate 1", "campaign 2", "b set /x new", "a latest /x"]) {
+      await command(page, 1, line);
+      await ahead(page, 300_000);
+    }
     const strip = page.locator('[data-testid="invariant-linearizable"][data-state="broken"]');
     await strip.waitFor();
     await page.getByTestId("tab-history").click();

@@ -31,7 +31,7 @@ export function links({ open, settled, home, browser }) {
     const deeds = /[?&]i=([^&]*)/.exec(link)[1];
     const wrong = {
       "wrong version": [with_("v", "9"), /version/],
-      "no version": [link.replace("v=1&", ""), /damaged/],
+      "no version": [link.replace("v=2&", ""), /damaged/],
       truncated: [link.slice(0, link.indexOf("&i=") + 3 + deeds.length / 2), /damaged/],
       "truncated to its name": [`${home()}#/run?`, /damaged/],
       "deeds that are no deeds": [with_("i", "____"), /damaged/],
@@ -179,12 +179,12 @@ export function links({ open, settled, home, browser }) {
     const fragment = new URL(link).hash;
     for (const [name, hash, offered] of [
       ["another state", fragment.replace(/h=([0-9a-f]{16})/, "h=0123456789abcdef"), true],
-      ["not understood", fragment.replace("v=1", "v=2"), true],
+      ["not understood", fragment.replace("v=2", "v=3"), true],
       ["damaged", fragment.replace(/&i=[^&]*/, "&i=!!"), true],
       ["deflated and damaged", fragment.replace(/&i=[^&]*/, "&z=____"), true],
       ["the same state", fragment, false],
-      ["a core that is not kept", fragment.replace(elder, "ffffffffffff").replace("v=1", "v=2"), false],
-      ["a core that is no name", fragment.replace(elder, "../../evil").replace("v=1", "v=2"), false],
+      ["a core that is not kept", fragment.replace(elder, "ffffffffffff").replace("v=2", "v=3"), false],
+      ["a core that is no name", fragment.replace(elder, "../../evil").replace("v=2", "v=3"), false],
     ]) {
       const page = await open(there + hash, own);
       if (hash === fragment) await reproduced(page, /&h=(\w+)/.exec(hash)[1]);

@@ -21,7 +21,7 @@ use std::sync::LazyLock;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::{self, Lesson, Order};
 
-const SOURCES: [&str; 10] = [
+const SOURCES: &[&str] = &[
     include_str!("../../../www/scenes/queue.scenario"),
     include_str!("../../../www/scenes/configuration.scenario"),
     include_str!("../../../www/scenes/membership.scenario"),
@@ -32,13 +32,20 @@ const SOURCES: [&str; 10] = [
     include_str!("../../../www/challenges/4-two-holders.scenario"),
     include_str!("../../../www/challenges/5-standstill.scenario"),
     include_str!("../../../www/challenges/6-overwrite.scenario"),
+    include_str!("../../../www/rules/1-forget-vote.scenario"),
+    include_str!("../../../www/rules/2-no-log-check.scenario"),
+    include_str!("../../../www/rules/3-old-term.scenario"),
+    include_str!("../../../www/rules/4-own-fsync.scenario"),
+    include_str!("../../../www/rules/5-equal-timeouts.scenario"),
+    include_str!("../../../www/rules/6-no-pre-vote.scenario"),
+    include_str!("../../../www/rules/7-deposed-reads.scenario"),
 ];
 
 static BOARDS: LazyLock<Vec<Board>> =
-    LazyLock::new(|| SOURCES.into_iter().filter_map(Board::parse).collect());
+    LazyLock::new(|| SOURCES.iter().copied().filter_map(Board::parse).collect());
 
 pub struct Board {
-    /// Its name is `scene-NAME` or `challenge-NAME`, which is also the prefix of its texts' keys.
+    /// Its name is `scene-NAME`, `challenge-NAME` or `rule-NAME`, the prefix of its texts' keys.
     pub lesson: Lesson,
     pub buttons: Vec<Button>,
     pub solution: Vec<&'static str>,
@@ -76,6 +83,16 @@ impl Board {
     /// The name in addresses.
     pub fn name(&self) -> &str {
         self.key().split_once('-').unwrap_or_default().1
+    }
+
+    /// Whether it is a challenge with a planted bug.
+    pub fn is_rule(&self) -> bool {
+        self.key().starts_with("rule-")
+    }
+
+    /// The key of the visitor's best score. Browsers may still have finished steps at `rule-NAME`.
+    pub fn score_key(&self) -> String {
+        format!("challenge-{}", self.name())
     }
 
     /// The number of moves to beat. The solution does.

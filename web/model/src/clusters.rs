@@ -11,8 +11,9 @@ use otterkeeper_sim::sim::{SimSettings, Workload};
 use crate::boards;
 use crate::screens::{self, Screen};
 
-/// The lessons in the order in which they are taught, followed by those about planted bugs.
+/// The lessons in the order in which they are taught.
 const SOURCES: &[&str] = &[
+    include_str!("../../../www/lessons/00-problem.scenario"),
     include_str!("../../../www/lessons/01-roles.scenario"),
     include_str!("../../../www/lessons/02-majority.scenario"),
     include_str!("../../../www/lessons/03-catching-up.scenario"),
@@ -25,13 +26,6 @@ const SOURCES: &[&str] = &[
     include_str!("../../../www/lessons/10-membership.scenario"),
     include_str!("../../../www/lessons/11-lock.scenario"),
     include_str!("../../../www/lessons/12-cap.scenario"),
-    include_str!("../../../www/rules/1-forget-vote.scenario"),
-    include_str!("../../../www/rules/2-no-log-check.scenario"),
-    include_str!("../../../www/rules/3-old-term.scenario"),
-    include_str!("../../../www/rules/4-own-fsync.scenario"),
-    include_str!("../../../www/rules/5-equal-timeouts.scenario"),
-    include_str!("../../../www/rules/6-no-pre-vote.scenario"),
-    include_str!("../../../www/rules/7-deposed-reads.scenario"),
 ];
 
 /// How much of its audit log a simulated node keeps: some two hundred changes. Each checkpoint has a log of
@@ -45,6 +39,10 @@ pub(crate) const WORKLOAD: u32 = 1_000;
 pub fn plain(nodes: u8) -> SimSettings {
     let mut config = SimSettings::new(nodes);
     config.node.explain_bytes = EXPLAIN_BYTES;
+    // The timeouts spread far wider than a vote takes, so that usually one candidate asks alone.
+    config.node.election_min = Span::from_ms(150);
+    config.node.election_spread = Span::from_ms(420);
+    (config.link.delay_min, config.link.delay_max) = (Span::from_ms(3), Span::from_ms(9));
     config.workload = Some(Workload {
         ops_per_second: 0,
         ..Workload::default()
@@ -52,7 +50,7 @@ pub fn plain(nodes: u8) -> SimSettings {
     config
 }
 
-/// All lessons, those about planted bugs last.
+/// All lessons.
 pub fn lessons() -> Vec<Rc<Lesson>> {
     thread_local! {
         // A test makes sure that every lesson can be parsed.
@@ -75,8 +73,7 @@ pub fn screens_of(lesson: &Lesson) -> Vec<Vec<Screen>> {
 
 /// The prefix of the keys of a lesson's texts.
 pub fn key_of(lesson: &Lesson) -> String {
-    let kind = if lesson.rule { "rule" } else { "lesson" };
-    format!("{kind}-{}", lesson.name)
+    format!("lesson-{}", lesson.name)
 }
 
 /// The name of a scene of a lesson in links: `roles` is the first scene, `cap.2` the third.
@@ -114,11 +111,15 @@ pub(crate) fn name_of(config: &SimSettings, seed: u64) -> String {
 pub fn named(name: &str) -> Option<(SimSettings, u64)> {
     if name.starts_with("nodes") {
         let words: Vec<&str> = name.split(BLANK).collect();
-        return scenario::parse_settings(&words)
-            .ok()
-            .filter(|(config, _)| is_sane(config));
+        let (mut config, seed) = scenario::parse_settings(&words).ok()?;
+        config.node.explain_bytes = EXPLAIN_BYTES;
+        return is_sane(&config).then_some((config, seed));
     }
     let (lesson, scene) = name.split_once('.').unwrap_or((name, "0"));
+    let mut released = include_str!("../../../www/rules/released.txt").lines();
+    if let Some(line) = released.find_map(|it| it.strip_prefix(&format!("{lesson}.{scene}: "))) {
+        return scenario::parse_settings(&Vec::from_iter(line.split(' '))).ok();
+    }
     let lessons = lessons();
     let taught = lessons
         .iter()

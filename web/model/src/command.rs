@@ -255,13 +255,20 @@ pub fn short(label: &str) -> String {
         return value.to_owned();
     }
     let words: Vec<&str> = label.split(' ').collect();
+    // A cell has room for the last part of a path only.
+    let name = |path: &str| match path.rsplit_once('/') {
+        Some((parent, name)) if !parent.is_empty() => crate::layout::tree::short(name, 1),
+        _ => path.to_owned(),
+    };
     match words[..] {
         ["create", ref rest @ ..] => {
             let path = rest.iter().find(|word| word.starts_with('/'));
-            format!("+{}", path.copied().unwrap_or_default())
+            format!("+{}", name(path.copied().unwrap_or_default()))
         }
-        ["set", path, ..] if path.starts_with('/') => format!("{}={}", path, words[2..].join(" ")),
-        ["delete", .., path] => format!("-{path}"),
+        ["set", path, ..] if path.starts_with('/') => {
+            format!("{}={}", name(path), words[2..].join(" "))
+        }
+        ["delete", .., path] => format!("-{}", name(path)),
         ["open", "session"] => "session".to_owned(),
         _ => label.to_owned(),
     }

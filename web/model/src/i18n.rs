@@ -270,18 +270,13 @@ mod tests {
 
     fn texts_of(lesson: &otterkeeper_sim::scenario::Lesson) -> Vec<String> {
         let name = crate::clusters::key_of(lesson);
-        let whole: &[&str] = match lesson.rule {
-            true => &["", "-fell"],
-            false => &["", "-goal"],
-        };
-        let whole = whole.iter().map(|part| format!("{name}{part}"));
-        let whole: Vec<String> = whole.collect();
+        let whole = [name.clone(), format!("{name}-goal")];
         let screens = crate::clusters::screens_of(lesson).concat();
         let screens = screens.iter().flat_map(|screen| {
-            let parts: &[&str] = match (screen.has_task(), lesson.rule) {
-                (false, _) => &[""],
-                (true, true) => &["", "-task"],
-                (true, false) => &["", "-task", "-done"],
+            let parts: &[&str] = if screen.has_task() {
+                &["", "-task", "-done"]
+            } else {
+                &[""]
             };
             let key = format!("{name}-{}", screen.name);
             parts.iter().map(move |part| format!("{key}{part}"))

@@ -49,10 +49,9 @@ impl Screen {
 /// The screens of each step in a lesson's file.
 pub fn parse(source: &'static str) -> Vec<Vec<Screen>> {
     let mut steps: Vec<Vec<Screen>> = Vec::new();
-    let (mut deeds, mut is_marked, mut is_rule) = (0, false, false);
+    let (mut deeds, mut is_marked) = (0, false);
     for (word, rest) in source.lines().filter_map(|line| line.split_once(' ')) {
         match (word, steps.last_mut()) {
-            ("rule", _) => is_rule = true,
             ("step", _) => {
                 (deeds, is_marked) = (0, false);
                 steps.push(vec![Screen::new(rest, 0)]);
@@ -73,7 +72,7 @@ pub fn parse(source: &'static str) -> Vec<Vec<Screen>> {
             _ => {}
         }
     }
-    if let Some(last) = steps.last_mut().filter(|_| !is_rule) {
+    if let Some(last) = steps.last_mut() {
         last.extend([QUESTION, ANSWER, BREAK].map(|name| Screen::new(name, deeds)));
     }
     steps

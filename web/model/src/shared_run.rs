@@ -26,7 +26,8 @@ const INTERVENTIONS: usize = 5_000;
 const EVENTS: u64 = 5_000_000;
 /// The limit of virtual time in a run.
 const SPAN: Span = Span::from_ms(3_600_000);
-const VERSION: u8 = 1;
+/// In version 1, an ordinary cluster has the simulator's default timings, and fewer actions exist.
+const VERSION: u8 = 2;
 
 /// A run up to a moment.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -151,9 +152,10 @@ impl SharedRun {
                 .and_then(|value| value.parse::<u64>().ok())
                 .ok_or(OpenError::Damaged)
         };
-        if number("v")? != u64::from(VERSION) {
-            return Err(OpenError::Version);
-        }
+        let version = u8::try_from(number("v")?)
+            .ok()
+            .filter(|it| (1..=VERSION).contains(it));
+        let version = version.ok_or(OpenError::Version)?;
         let interventions = match find("i") {
             None | Some("") => Vec::new(),
             Some(text) => {
@@ -168,7 +170,7 @@ impl SharedRun {
             Some(text) => Some(u64::from_str_radix(text, 16).map_err(|_| OpenError::Damaged)?),
         };
         Ok(Self {
-            version: VERSION,
+            version,
             core: find("core").unwrap_or_default().to_owned(),
             nodes: u8::try_from(number("n")?).map_err(|_| OpenError::Nodes)?,
             seed: number("seed")?,
@@ -181,8 +183,8 @@ impl SharedRun {
         })
     }
 
-    fn checked(self) -> Result<Self, OpenError> {
-        if self.version != VERSION {
+    fn checked(mut self) -> Result<Self, OpenError> {
+        if !(1..=VERSION).contains(&self.version) {
             return Err(OpenError::Version);
         }
         match &self.lesson {
@@ -193,6 +195,10 @@ impl SharedRun {
                 Some(_) => return Err(OpenError::Nodes),
                 None => return Err(OpenError::Lesson),
             },
+        }
+        if core::mem::replace(&mut self.version, VERSION) == 1 {
+            let settings = format!("nodes_{}_seed_{}", self.nodes, self.seed);
+            self.lesson.get_or_insert(settings);
         }
         let endless = self.event != u64::MAX && self.event > EVENTS;
         if self.interventions.len() > INTERVENTIONS || self.at_us > SPAN.0 || endless {
@@ -277,6 +283,7 @@ pub(crate) fn is_sane(intervention: &SimAction, nodes: u8) -> bool {
         | SimAction::PauseClient(client)
         | SimAction::ResumeClient(client)
         | SimAction::Recipe { client, .. } => client.0 < WORKLOAD,
+        SimAction::Loop { client, work, .. } => client.0 < WORKLOAD && work.0 <= 60_000_000,
         SimAction::Workload { ops_per_second } => *ops_per_second <= 1_000,
         SimAction::HealAll
         | SimAction::DropFlight(_)
@@ -395,7 +402,7 @@ mod tests {
         let bad = |from: &str, to: &str| SharedRun::read(&good.replace(from, to));
         assert_eq!(bad("n=5", "n=200"), Some(Err(OpenError::Nodes)));
         assert_eq!(bad("n=5", "n=2"), Some(Err(OpenError::Nodes)));
-        assert_eq!(bad("v=1", "v=9"), Some(Err(OpenError::Version)));
+        assert_eq!(bad("v=2", "v=9"), Some(Err(OpenError::Version)));
         assert_eq!(bad("&i=", "&l=none&i="), Some(Err(OpenError::Lesson)));
         assert_eq!(
             bad("t=900000", "t=99999999999"),

@@ -28,7 +28,7 @@ use otterkeeper_sim::scenario::RunRecord;
 use otterkeeper_sim::sim::{Property, Sim};
 
 pub use self::action::{
-    Action, Client, Game, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
+    Action, Client, Game, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui,
 };
 pub use self::board::Choice;
 pub use self::board::attempt::{Attempt, SOLUTION};
@@ -47,7 +47,7 @@ pub use self::clients::judge::Judged;
 pub(crate) use self::clients::writes::OTTER;
 pub use self::dev::{Demo, Dev};
 pub use self::intervene::delays;
-pub use self::job::{Job, Jobs};
+use self::job::Jobs;
 use self::lesson::Course;
 pub use self::lesson::{LessonProgress, Phase, transcript};
 use self::observed::chronicle::Chronicled;
@@ -95,6 +95,8 @@ pub enum Sheet {
     Teachers,
     /// The summary of one lesson.
     Lesson(String),
+    /// How to run a real cluster.
+    Server,
 }
 
 /// A message above the stage.
@@ -137,7 +139,7 @@ pub struct Model {
     pub undo: UndoHistory,
     chronicled: RefCell<Chronicled>,
     earlier: EarlierTree,
-    pub jobs: Jobs,
+    jobs: Jobs,
     pub comparison: Comparison,
     /// The shared run that is being executed.
     pub replay: Option<SharedRun>,
@@ -160,8 +162,10 @@ pub struct Model {
 impl Model {
     /// A cluster in the middle of its first election.
     pub fn new(nodes: u8, seed: u64, lang: Lang) -> Self {
+        let run = Run::new(nodes, seed);
         let mut model = Self {
-            run: Run::new(nodes, seed),
+            sliders: initial_sliders(&run),
+            run,
             words: Words::new(lang),
             playback: Playback::default(),
             ui: UiState::default(),
@@ -179,7 +183,6 @@ impl Model {
             replay: None,
             recorded: None,
             panels: Panels::default(),
-            sliders: (0, 15, 0),
             judged: Judged::default(),
             bookmarks: Vec::new(),
             diagram: DiagramState::default(),
@@ -338,7 +341,7 @@ impl Model {
             Action::Timeline(action) => self.update_timeline(action),
             Action::Intervene(action) => self.intervene(action),
             Action::Client(action) => self.update_client(action),
-            Action::Work(action) => self.update_job(action),
+            Action::Export(format) => self.export(format),
         }
         if may_resume && self.run.interventions().len() > done {
             // The page stopped time by itself, so it also lets it go on.
@@ -422,12 +425,6 @@ impl Model {
         self.version += 1;
     }
 
-    /// Whether the panels at the side are open. Some lessons need them.
-    pub fn shows_panels(&self) -> bool {
-        let looks = |progress: &LessonProgress| progress.lesson.look.is_some();
-        self.ui.more || self.course.lesson.as_ref().is_some_and(looks)
-    }
-
     /// The groups of nodes that the stage draws as islands. Servers do not know enough about each other's links for that.
     pub fn islands(&self) -> Vec<Vec<NodeId>> {
         match self.shows_live() {
@@ -474,7 +471,7 @@ impl Model {
         self.chronicled = RefCell::default();
         self.earlier = EarlierTree::default();
         self.judged = Judged::default();
-        self.sliders = (0, 15, 0);
+        self.sliders = initial_sliders(&self.run);
         self.stage.moved = Moved::default();
         self.leave_course();
         self.ui.log_back = 0;
@@ -482,6 +479,10 @@ impl Model {
         self.ui.notice = None;
         (self.replay, self.recorded) = (None, None);
     }
+}
+
+fn initial_sliders(run: &Run) -> (u32, u32, u32) {
+    (0, run.sim.settings().link.delay_max.as_ms() as u32, 0)
 }
 
 /// Whether an action leaves the run alone that is being executed.

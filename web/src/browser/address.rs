@@ -16,6 +16,8 @@ pub(crate) const PLAYGROUND: &str = "#/playground";
 pub(crate) const REAL: &str = "#/real";
 /// The address of the sandbox with the ZooKeeper stage.
 pub(crate) const TREE: &str = "#/tree";
+/// The address of the page on running a real cluster.
+pub(crate) const SERVER: &str = "#/server";
 
 /// The fragment of the page's address.
 pub(crate) fn fragment() -> String {
@@ -78,6 +80,12 @@ pub(crate) fn place(model: &Model) -> String {
 
 /// What distinguishes the address of one run or step from those of others.
 pub(crate) fn head(place: &str) -> String {
+    // The challenges with a planted bug were released under the addresses of lessons.
+    if let ["#", "rule" | "learn", name, ..] = Vec::from_iter(place.split(['/', '?']))[..]
+        && boards::challenges().any(|it| it.is_rule() && it.name() == name)
+    {
+        return format!("#/challenge/{name}");
+    }
     match place.strip_prefix("#/run?") {
         None => place
             .split('?')

@@ -7,7 +7,7 @@ use js_sys::{Array, Uint8Array};
 use otterkeeper_sim::flight::wire::MAGIC;
 use otterkeeper_web_model::export_format::{Download, Format};
 use otterkeeper_web_model::shared_run::{OpenError, SharedRun};
-use otterkeeper_web_model::state::{Recorded, Ui, Work};
+use otterkeeper_web_model::state::{Action, Recorded, Ui};
 use wasm_bindgen::JsCast;
 use web_sys::{
     Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlElement, HtmlInputElement, Url,
@@ -25,7 +25,7 @@ pub(crate) fn save(handle: &ModelHandle, format: Format) {
             .download(format, picture().unwrap_or_default().into_bytes());
         download(&file);
     }
-    handle.act(Work::Export(format));
+    handle.act(Action::Export(format));
 }
 
 /// Has the browser save a file.

@@ -121,8 +121,10 @@ fn open_place(model: &mut Model, place: &str) {
             tree: place == address::TREE,
         });
     }
-    if open_board(model, place) == Some(false) {
-        return model.refuse(OpenError::Damaged);
+    match open_board(model, place) {
+        Some(true) => return,
+        Some(false) => return model.refuse(OpenError::Damaged),
+        None => {}
     }
     if let "#/learn" | "#/rule" = place {
         let rules = place == "#/rule";
@@ -144,6 +146,7 @@ fn open_place(model: &mut Model, place: &str) {
 fn sheet(place: &str) -> Option<Sheet> {
     match place.strip_prefix("#/print/") {
         Some(lesson) => Some(Sheet::Lesson(lesson.to_owned())),
+        None if place == address::SERVER => Some(Sheet::Server),
         None => (place == "#/teach").then_some(Sheet::Teachers),
     }
 }

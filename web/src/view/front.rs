@@ -1,5 +1,5 @@
 //! The first screen: the stage with the four actions, and below it the visitor's writes and the elections. With real nodes a
-//! chart takes the place of the logs, and with the ZooKeeper stage the console.
+//! chart takes the place of the logs. The ZooKeeper stage needs the room for itself.
 
 mod chart;
 mod elections;
@@ -12,7 +12,6 @@ use self::elections::Elections;
 use crate::model_handle::{PanelProps, Part};
 use crate::view::controls::dock::Dock;
 use crate::view::controls::play_bar::Corner;
-use crate::view::panels::clients::Console;
 use crate::view::panels::logs::Logs;
 use crate::view::panels::verdicts::Verdicts;
 use crate::view::stage::Stage;
@@ -20,13 +19,13 @@ use crate::view::stage::Stage;
 /// `floating` is what opens over the stage.
 pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
     let is_real = model.shown_dev().is_some();
-    let strip = match model.shows_tree() {
-        true => html! { <Console ..of(Part::Right) /> },
-        false if is_real => {
-            html! { <><Chart ..of(Part::Logs) /><Elections ..of(Part::Story) /></> }
-        }
-        false => html! { <><Logs ..of(Part::Logs) /><Elections ..of(Part::Story) /></> },
+    let writes = if is_real {
+        html! { <Chart ..of(Part::Logs) /> }
+    } else {
+        html! { <Logs ..of(Part::Logs) /> }
     };
+    let strip = (!model.shows_tree())
+        .then(|| html! { <div class="strip">{ writes }<Elections ..of(Part::Story) /></div> });
     // The play bar comes with the diagram, and has the same controls.
     let corner = match (is_real, model.diagram.open) {
         (true, _) => html! { { model.words.get("front-click") } },
@@ -40,7 +39,7 @@ pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Ht
                 <div class="controls"><Verdicts ..of(Part::Story) /><Dock ..of(Part::Story) /><div class="corner">{ corner }</div></div>
                 { floating }
             </div>
-            <div class="strip">{ strip }</div>
+            { for strip }
         </main>
     }
 }

@@ -4,7 +4,6 @@ mod bar;
 pub(crate) mod catalogue;
 mod challenge;
 pub(crate) mod classroom;
-mod damage;
 pub(crate) mod sheets;
 
 use yew::prelude::*;

@@ -11,10 +11,45 @@ use crate::core_hash::core_hash;
 use crate::files::copy;
 use crate::screen::say;
 
+/// What a page cannot know before it is published.
+#[derive(Default, clap::Args)]
+pub(crate) struct Addresses {
+    /// The site's public URL. Most sites show a posted link's preview picture only with it
+    #[arg(long, requires = "publish", value_parser = url)]
+    url: Option<String>,
+    /// The URL of the project's repository, which the page then links to
+    #[arg(long, requires = "publish", value_name = "URL", value_parser = url)]
+    source: Option<String>,
+}
+
+fn url(text: &str) -> Result<String> {
+    let has_scheme = text.starts_with("https://") || text.starts_with("http://");
+    ensure!(
+        has_scheme && !text.contains(['"', '&', '?', '#', ' ']),
+        "expected an HTTP or HTTPS URL without a query"
+    );
+    Ok(text.trim_end_matches('/').to_owned())
+}
+
+impl Addresses {
+    fn tags(&self) -> String {
+        let site = self.url.as_deref().unwrap_or(".");
+        let source = self
+            .source
+            .as_ref()
+            .map(|url| format!(r#"<link id="source" rel="vcs-git" href="{url}">"#));
+        format!(
+            r#"<meta property="og:image" content="{site}/preview.png">{}"#,
+            source.unwrap_or_default()
+        )
+    }
+}
+
 /// Puts a built page into a folder. Other files there stay. `compress` writes the compressed copies of files.
 pub(crate) fn publish(
     page: &Path,
     folder: &Path,
+    addresses: &Addresses,
     compress: impl Fn(&[PathBuf]) -> Result<()>,
 ) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
@@ -35,7 +70,17 @@ pub(crate) fn publish(
     let cores = cores(&folder.join("cores"))?;
     let list = folder.join("cores.txt");
     fs::write(&list, cores.join("\n") + "\n")?;
-    compress(&[list])?;
+    fs::copy(
+        crate::root().join("web/screenshot.png"),
+        folder.join("preview.png"),
+    )?;
+    let index = folder.join("index.html");
+    let head = format!("{}</head>", addresses.tags());
+    fs::write(
+        &index,
+        fs::read_to_string(&index)?.replace("</head>", &head),
+    )?;
+    compress(&[list, index])?;
     say(&format!(
         "published to {}; {} {}, one of {} that open links",
         folder.display(),
@@ -67,6 +112,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_published_page_names_its_preview_and_its_source() {
+        let site = tempfile::tempdir().unwrap();
+        let addresses = Addresses {
+            url: url("https://example.org/otters/").ok(),
+            source: url("https://example.org/code").ok(),
+        };
+        publish(&crate::root().join("www"), site.path(), &addresses, |_| {
+            Ok(())
+        })
+        .unwrap();
+        let index = fs::read_to_string(site.path().join("index.html")).unwrap();
+        assert!(index.contains(r#""og:image" content="https://example.org/otters/preview.png""#));
+        assert!(index.contains(r#"href="https://example.org/code""#));
+        assert!(site.path().join("preview.png").is_file());
+        assert!(url("example.org").is_err() && url("https://example.org/\"").is_err());
+    }
+
+    #[test]
     fn a_site_keeps_the_pages_of_earlier_cores_and_what_else_lies_there() {
         let scratch = tempfile::tempdir().unwrap();
         let (page, site) = (scratch.path().join("page"), scratch.path().join("site"));
@@ -88,7 +151,7 @@ mod tests {
         fs::write(site.join("CNAME"), "otters").unwrap();
         let read = |path: &str| fs::read_to_string(site.join(path)).unwrap();
         for _ in 0..2 {
-            publish(&page, &site, compress).unwrap();
+            publish(&page, &site, &Addresses::default(), compress).unwrap();
             let name = core_hash(crate::root());
             let mut all = ["0123456789ab".to_owned(), name.clone()];
             all.sort();
@@ -100,6 +163,6 @@ mod tests {
             assert_eq!(read("cores/0123456789ab/index.html"), "old");
             assert_eq!(read("CNAME"), "otters");
         }
-        assert!(publish(&page, &page.join("site"), compress).is_err());
+        assert!(publish(&page, &page.join("site"), &Addresses::default(), compress).is_err());
     }
 }

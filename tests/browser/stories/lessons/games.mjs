@@ -7,6 +7,8 @@ import { ahead, inSight, legible, says, uncovered } from "../../support/tab.mjs"
 
 const SECOND = 1_000_000;
 const CHALLENGES = new URL("../../../../www/challenges/", import.meta.url);
+const FILES = [CHALLENGES, new URL("../rules/", CHALLENGES)].flatMap((folder) =>
+  readdirSync(folder).filter((name) => name.endsWith(".scenario")).sort().map((name) => new URL(name, folder)));
 
 export function games({ open, home, browser }) {
   async function visit(address, { width = 1280, height = 800, ...options } = {}) {
@@ -24,8 +26,8 @@ export function games({ open, home, browser }) {
       if (!device.width) await inSight(page, lessons);
       await page.getByTestId("challenge-crown").click();
       for (let faster = 0; faster < 7; faster += 1) await page.keyboard.press("]");
-      for (const file of readdirSync(CHALLENGES).sort()) {
-        for (const move of readFileSync(new URL(file, CHALLENGES), "utf8").match(/^#! (.*)/m)[1].split(" ")) {
+      for (const file of FILES) {
+        for (const move of readFileSync(file, "utf8").match(/^#! (.*)/m)[1].split(" ")) {
           await page.waitForSelector('[data-testid="challenge"][data-state="ready"]');
           await Promise.all([legible(page, file), uncovered(page, file)]);
           if (!(await page.getByTestId(`move-${move}`).count())) await page.getByTestId(`pick-${move.split("-")[0]}`).click();
@@ -33,11 +35,12 @@ export function games({ open, home, browser }) {
           await page.getByTestId(`move-${move}`).click();
         }
         await page.waitForSelector('[data-testid="challenge"][data-state="solved"]');
+        await inSight(page, ["challenge-text", "challenge-onward"]);
         await page.getByTestId("challenge-onward").click();
       }
       await page.reload();
       await page.getByTestId("catalogue").waitFor();
-      assert.equal(await page.locator('[data-testid^="challenge-"] .done').count(), readdirSync(CHALLENGES).length);
+      assert.equal(await page.locator(".choice .done").count(), FILES.length);
       await page.context().close();
     });
   }
@@ -69,13 +72,13 @@ export function games({ open, home, browser }) {
     await page.getByTestId("scene-lock").click();
     await page.getByTestId("guest-A").click();
     await page.getByTestId("menu-pause").click();
-    await ahead(page, 7 * SECOND);
+    await ahead(page, 6 * SECOND);
     await reads(page, "guest-A", "session expired");
     await page.getByTestId("snapped").waitFor();
-    await page.getByTestId("move-store").click();
     await page.getByTestId("move-store-late").click();
     await page.getByTestId("storage").getByTestId("rejected").waitFor();
-    await reads(page, "storage", "v1 (by B)");
+    await reads(page, "storage", "v2 (by B)");
+    await says(page, "The storage rejected A");
     await page.getByTestId("sandbox").click();
     await page.waitForURL(/#\/$/);
     await page.context().close();
@@ -94,17 +97,27 @@ export function games({ open, home, browser }) {
     };
     await page.getByTestId("guest-A").getByTestId("master").waitFor();
     await choose("guest-A", "isolate");
-    await reads(page, "guest-A", "no connection");
+    await reads(page, "guest-A", "cut off");
     await page.getByTestId("guest-B").getByTestId("master").waitFor();
     assert.equal(await page.getByTestId("master").count(), 1);
-    await reads(page, "guest-D", "/servers changed");
+    await reads(page, "guest-D", /^sees [BC] [BC]$/);
     await choose("guest-A", "isolate");
-    await reads(page, "guest-A", "A via node 1");
+    await reads(page, "guest-A", "waiting its turn");
     await choose("guest-B", "kill");
     await reads(page, "gone-client", "session expired");
     await choose("gone-client", "restart");
-    await reads(page, "guest-B", "B via node 2");
+    await reads(page, "guest-B", "waiting its turn");
     await page.context().close();
+  });
+
+  test("the first screen and the last lesson lead to a real cluster", async () => {
+    for (const address of ["", "#/learn/cap/99?screen=break"]) {
+      const page = await visit(address);
+      if (!address) await ahead(page, SECOND);
+      await page.getByTestId("run-server").click();
+      await page.getByTestId("sheet").getByText("cargo xtask play").waitFor();
+      await page.context().close();
+    }
   });
 
   test("a planted bug is announced wherever its run goes, and the sandbox starts afresh", async () => {

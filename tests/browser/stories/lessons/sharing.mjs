@@ -46,14 +46,14 @@ export function sharing({ open, home, browser }) {
         navigator.clipboard[name] = (what) => (window.event?.type === "click" ? write(what) : Promise.reject(new Error("no gesture")));
       }
     });
-    for (const name of ["publish", "renew", "publish"]) {
+    for (const name of ["publish", "publish"]) {
       await page.getByTestId(`move-${name}`).click();
       await ahead(page, SECOND);
     }
     const other = await reader(page);
     assert.match(other.url(), /&z=/);
     assert.equal(await other.getByTestId("notified").count(), 3);
-    await other.getByTestId("move-renew").waitFor();
+    await other.getByTestId("guest-B").getByText("uses v3", { exact: true }).waitFor();
     await page.context().close();
   });
 

@@ -17,7 +17,7 @@ use crate::repo::documentation::markdown::{Block, Page};
 use crate::repo::documentation::operator::{Machine, NEW, OLD, Operator, host};
 use crate::zookeeper::java::servers;
 
-const ZOO_CFG: &str = "/etc/zookeeper/conf/zoo.cfg";
+pub(super) const ZOO_CFG: &str = "/etc/zookeeper/conf/zoo.cfg";
 const RULE: &str = "iptables -I INPUT -p tcp --dport 2181 -j REJECT --reject-with tcp-reset";
 
 /// How a site differs from ZooKeeper's defaults.

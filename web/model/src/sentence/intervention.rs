@@ -132,6 +132,17 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
                 ("path", wish.path().into()),
             ],
         ),
+        SimAction::Loop {
+            client: id,
+            command,
+            ..
+        } => words.with(
+            "did-loop",
+            &[
+                ("client", client_name(*id).into()),
+                ("path", command.path().into()),
+            ],
+        ),
         SimAction::Workload { ops_per_second } => {
             number("did-workload", u64::from(*ops_per_second))
         }

@@ -3,7 +3,6 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::scenario::Wanted;
 use otterkeeper_sim::sim::{ClientId, FlightId, Property};
 
 use super::Until;
@@ -23,7 +22,7 @@ pub enum Action {
     Client(Client),
     Learn(Learn),
     Game(Game),
-    Work(Work),
+    Export(Format),
 }
 
 macro_rules! subjects {
@@ -36,7 +35,7 @@ macro_rules! subjects {
     };
 }
 
-subjects! { Ui Lanes Panel Travel Timeline Intervene Client Learn Game Work }
+subjects! { Ui Lanes Panel Travel Timeline Intervene Client Learn Game }
 
 /// The page around the cluster: tabs, dialogs, the selection.
 #[derive(Clone, PartialEq, Debug)]
@@ -247,6 +246,8 @@ pub enum Client {
     Disconnect(ClientId),
     Kill(ClientId),
     PauseOrResume(ClientId),
+    /// Cuts the client's own link, or repairs it.
+    CutOrHeal(ClientId),
     /// Starts a killed client again, with a new session.
     Restart(ClientId),
 }
@@ -290,16 +291,4 @@ pub enum Game {
     /// Offers the targets of this button.
     Pick(&'static str),
     ToggleHint,
-}
-
-/// Work that takes longer than a frame.
-#[derive(Clone, PartialEq, Debug)]
-pub enum Work {
-    Export(Format),
-    /// Searches for a run.
-    Find(Wanted),
-    /// Searches for the fewest interventions that break the promise of the lesson.
-    Shrink,
-    PlayShortest,
-    Cancel,
 }

@@ -3,6 +3,8 @@
 pub(super) mod attempt;
 mod goal;
 #[cfg(test)]
+mod scene_tests;
+#[cfg(test)]
 mod tests;
 
 use otterkeeper_sim::base::id::NodeId;
@@ -40,7 +42,9 @@ impl Model {
             (Game::Press(id), Some(_)) => {
                 self.make_move(&id);
             }
-            (Game::Press(id), None) => self.playback.playing |= self.press(&id).is_some(),
+            (Game::Press(id), None) => {
+                self.press(&id);
+            }
             (Game::Pick(button), Some(attempt)) => attempt.picked = Some(button),
             (Game::ToggleHint, Some(attempt)) => attempt.shows_hint = !attempt.shows_hint,
             (Game::Pick(_) | Game::ToggleHint, None) => {}
@@ -50,7 +54,17 @@ impl Model {
     /// The scene that the run is of.
     pub fn scene(&self) -> Option<&'static Board> {
         let name = self.run.lesson.as_deref().filter(|_| self.is_simulated())?;
-        boards::scenes().find(|board| board.key() == name)
+        let board = boards::scenes().find(|board| board.key() == name)?;
+        // Links from before 0.1.4 have a scene's cluster, but no application that its buttons fit.
+        let mut setup = self
+            .run
+            .current()
+            .interventions
+            .iter()
+            .take(board.setup_len());
+        setup
+            .any(|it| matches!(it.intervention, SimAction::Loop { .. }))
+            .then_some(board)
     }
 
     /// Starts a scene. False if there is none of this name.
@@ -162,6 +176,7 @@ impl Model {
                 SimAction::Rejoin(id) => sim.is_isolated(id),
                 SimAction::Cut { from, to } => sim.link(from, to).up,
                 SimAction::HealAll => self.repairs() == [SimAction::HealAll],
+                SimAction::CutClient(client) => !sim.is_client_cut(client),
                 SimAction::PauseClient(client) => is_frozen(client) == Some(false),
                 SimAction::ResumeClient(client) => is_frozen(client) == Some(true),
                 // A client that has lost its connection knows better than to use its lock.
@@ -186,7 +201,7 @@ const fn carries_value(intervention: &SimAction) -> bool {
                 ..
             }
             | SimAction::Recipe {
-                wish: RecipeCommand::Put { .. },
+                wish: RecipeCommand::Put { .. } | RecipeCommand::Change { .. },
                 ..
             }
     )

@@ -2,6 +2,7 @@
 //! visitor in `visitor.rs` can check each of them against the simulator.
 
 mod aftermath;
+mod application;
 pub(super) mod calls;
 pub(super) mod cards;
 pub(super) mod copies;

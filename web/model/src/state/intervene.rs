@@ -136,6 +136,7 @@ impl Model {
             // A lesson waits for the very action that its script names.
             Intervene::KillLeader if self.course.learning => one(leader.map(SimAction::Kill)),
             Intervene::KillLeader => one(leader.map(SimAction::Unplug)),
+            Intervene::Recover if self.scene().is_some() => self.repairs(),
             Intervene::Recover => [self.giving_up(), self.repairs()].concat(),
             Intervene::IsolateLeader => one(leader.map(SimAction::Isolate)),
             Intervene::Loss(per_mille) => {
@@ -227,14 +228,27 @@ impl Model {
             link.is_some_and(|link| !link.up || link.clogged)
         };
         let mut links = ids.iter().flat_map(|a| ids.iter().map(|b| (*a, *b)));
-        if links.any(is_broken) {
+        let clients = if self.shows_tree() {
+            cluster.callers()
+        } else {
+            Vec::new()
+        };
+        if links.any(is_broken) || clients.iter().any(|id| self.is_client_cut(*id)) {
             return vec![SimAction::HealAll];
         }
         let repair = |id: &NodeId| match cluster.member(*id) {
             None => Some(SimAction::Restart(*id)),
             Some(_) => cluster.is_paused(*id).then_some(SimAction::Resume(*id)),
         };
-        ids.iter().filter_map(repair).collect()
+        let revive = |id| match self.sim().clients().find(|it| it.id == id) {
+            Some(client) => client.paused.then_some(SimAction::ResumeClient(id)),
+            None => self.opening_of(id).cloned(),
+        };
+        let applications = clients.into_iter().filter(|_| self.scene().is_some());
+        ids.iter()
+            .filter_map(repair)
+            .chain(applications.filter_map(revive))
+            .collect()
     }
 
     /// What brings one direction back: the end of its own cut, and of the isolation of its ends.

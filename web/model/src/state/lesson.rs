@@ -100,10 +100,10 @@ impl LessonProgress {
 
     /// The key of what the screen says now: a task that is done gives way to its outcome.
     pub fn text_key(&self) -> String {
-        let has_outcome = self.screen().has_task() && !self.lesson.rule;
-        match has_outcome && self.phase() == Phase::Done {
-            true => format!("{}-done", self.screen_key()),
-            false => self.screen_key(),
+        if self.screen().has_task() && self.phase() == Phase::Done {
+            format!("{}-done", self.screen_key())
+        } else {
+            self.screen_key()
         }
     }
 
@@ -116,8 +116,7 @@ impl LessonProgress {
 
     /// The address of the screen. A step's first screen has the address of the step.
     pub fn address(&self) -> String {
-        let kind = if self.lesson.rule { "rule" } else { "learn" };
-        let step = format!("#/{kind}/{}/{}", self.lesson.name, self.step + 1);
+        let step = format!("#/learn/{}/{}", self.lesson.name, self.step + 1);
         if self.text_key() != self.screen_key() {
             format!("{step}?after={}", self.screen().name)
         } else if self.screen > 0 {
@@ -182,7 +181,7 @@ impl LessonProgress {
 pub struct Course {
     /// Whether lessons are shown.
     pub learning: bool,
-    /// Whether lessons about planted bugs come first in the list.
+    /// Whether the challenges with planted bugs come first in the list.
     pub rules_first: bool,
     /// The lesson under way.
     pub lesson: Option<LessonProgress>,
@@ -263,7 +262,7 @@ impl Model {
         self.run.take_lost();
         let mut done = vec![false; lesson.steps.len()];
         done[..step].fill(true);
-        (self.course.learning, self.course.rules_first) = (true, lesson.rule);
+        (self.course.learning, self.course.rules_first) = (true, false);
         self.course.lesson = Some(LessonProgress {
             number,
             screens: screens_of(&lesson),
@@ -371,7 +370,7 @@ impl Model {
     }
 
     /// Begins the present step with an event. Time stands still until the visitor lets it run.
-    pub(super) fn enter_step(&mut self, since: u64) {
+    fn enter_step(&mut self, since: u64) {
         self.playback.playing = self.course.plays_on;
         if let Some(progress) = &mut self.course.lesson {
             (progress.screen, progress.guess) = (0, None);
@@ -421,9 +420,6 @@ impl Model {
         // A task that is being carried out goes on to its end.
         if !progress.is_showing() {
             self.playback.playing = self.course.plays_on;
-        }
-        if progress.lesson.rule && self.jobs.now.is_none() && self.jobs.shortest.is_none() {
-            self.shrink();
         }
     }
 

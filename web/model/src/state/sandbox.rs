@@ -76,11 +76,6 @@ impl Model {
             .planted
             .filter(|_| self.is_simulated())?;
         // The first lesson teaches Raft as its paper has it, which is without PreVote.
-        let is_taught = self
-            .course
-            .lesson
-            .as_ref()
-            .is_some_and(|it| !it.lesson.rule);
-        (bug != Flaw::NoPreVote || !is_taught).then_some(bug)
+        (bug != Flaw::NoPreVote || self.course.lesson.is_none()).then_some(bug)
     }
 }

@@ -4,6 +4,7 @@
 //! `OTTERKEEPER_VISITORS=2000 cargo test -p otterkeeper-web-model visitor` sends more of them.
 
 mod headline;
+mod progress;
 mod statements;
 mod truth;
 
@@ -105,9 +106,8 @@ fn no_sequence_of_the_four_buttons_misleads_a_hasty_visitor() {
 
 #[test]
 fn no_random_visitor_is_misled() {
-    let count = std::env::var("OTTERKEEPER_VISITORS").map_or(VISITORS, |it| it.parse().unwrap());
     let mut findings = Findings::default();
-    for seed in 0..count {
+    for seed in 0..visitors() {
         let mut rng = Rng::new(seed);
         let mut model = Model::new(pick(&mut rng, [5, 5, 3, 4, 7]), seed, Lang::En);
         for _ in 0..ACTIONS {
@@ -125,6 +125,10 @@ fn no_random_visitor_is_misled() {
         }
     }
     findings.assert_none();
+}
+
+fn visitors() -> u64 {
+    std::env::var("OTTERKEEPER_VISITORS").map_or(VISITORS, |it| it.parse().unwrap())
 }
 
 fn pick<T>(rng: &mut Rng, items: impl IntoIterator<Item = T>) -> T {
@@ -162,6 +166,7 @@ fn use_a_menu(model: &mut Model, rng: &mut Rng) {
                 Client::Kill(id),
                 Client::PauseOrResume(id),
                 Client::Restart(id),
+                Client::CutOrHeal(id),
             ],
         ));
     }

@@ -110,6 +110,9 @@ fn open_all(links: &str) -> usize {
                 }
                 assert_eq!(model.view_state().branch, said.branch, "{link}");
             }
+            ["lesson", name, "1"] if let Some(attempt) = &model.course.attempt => {
+                assert_eq!(attempt.board.key(), format!("rule-{name}"), "{link}");
+            }
             ["lesson", name, step] => {
                 let progress = model.course.lesson.as_ref().expect("a lesson");
                 assert_eq!(progress.lesson.name, name, "{link}");

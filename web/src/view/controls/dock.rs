@@ -46,18 +46,30 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
             { undo(handle, &model) }
         </>
     });
+    let kill = act(
+        ("kill-leader", "dock-kill", KILL),
+        Move::Kill,
+        victim(&model),
+        Intervene::KillLeader,
+    );
+    let heal = act(
+        ("heal", "dock-heal", HEAL),
+        Move::Heal,
+        repair(&model),
+        Intervene::Recover,
+    );
     if model.scene().is_some() && model.shows_tree() {
         return html! {
             <div class="dock" role="toolbar" aria-label={words.get("dock")}>
-                { super::scenes::buttons(handle, &model) }{ for model.ui.more.then(|| undo(handle, &model)) }
+                { super::scenes::buttons(handle, &model) }{ kill }{ heal }{ for model.ui.more.then(|| undo(handle, &model)) }
             </div>
         };
     }
     html! {
         <div class="dock" role="toolbar" aria-label={words.get("dock")}>
-            { act(("kill-leader", "dock-kill", KILL), Move::Kill, victim(&model), Intervene::KillLeader) }
+            { kill }
             { act(("split-network", "dock-split", SPLIT), Move::Split, sides(&model), Intervene::SplitNetwork) }
-            { act(("heal", "dock-heal", HEAL), Move::Heal, repair(&model), Intervene::Recover) }
+            { heal }
             { write(handle, &model, next == Some(Move::Write)) }
             { for extras }
         </div>
@@ -99,6 +111,7 @@ fn sides(model: &Model) -> Result<String, &'static str> {
 fn repair(model: &Model) -> Result<String, &'static str> {
     let (key, node) = match model.repairs()[..] {
         [] => return Err("dock-is-whole"),
+        [SimAction::HealAll] if model.shows_tree() => ("dock-reconnect", 0),
         [SimAction::HealAll] => ("dock-rejoin", 0),
         [SimAction::Restart(id)] => ("dock-restart", id.0),
         [SimAction::Resume(id)] => ("dock-wake", id.0),

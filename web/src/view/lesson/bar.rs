@@ -7,7 +7,7 @@ use otterkeeper_web_model::state::{Action, Learn, LessonProgress, Model, Phase, 
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
-use crate::view::lesson::damage::damage;
+use crate::view::lesson::sheets::server_link;
 use crate::view::widgets::icon::{self, icon};
 use crate::view::widgets::term::term_class;
 
@@ -15,9 +15,8 @@ const RECIPES: &str = "https://zookeeper.apache.org/doc/current/recipes.html";
 
 pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
-    let number = [("n", (progress.number as u64 + 1).into())];
-    let number = (!progress.lesson.rule).then(|| words.with("lesson-number", &number));
-    let phase = phase(model, progress);
+    let number = [("n", (progress.number as u64).into())];
+    let phase = progress.phase();
     let text = match phase {
         Phase::Lost => {
             html! { <p class="lost" data-testid="lesson-lost">{ words.get("lesson-lost") }</p> }
@@ -35,19 +34,11 @@ pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonPro
     html! {
         <div class="lesson-bar" id="lesson" tabindex="-1" data-testid="lesson-step" data-step={progress.current().name.clone()} data-screen={progress.screen().name}
             data-state={state} data-done={(progress.is_step_done() && phase == Phase::Done).to_string()}>
-            <div class="where"><span>{ number.unwrap_or_default() }</span><h2>{ words.get(&progress.key()) }</h2>{ steps(props, model, progress) }</div>
+            <div class="where"><span>{ words.with("lesson-number", &number) }</span><h2>{ words.get(&progress.key()) }</h2>{ steps(props, model, progress) }</div>
             <div class="saying"><div aria-live="polite">{ text }</div>{ below(props, model, progress) }</div>
             { button(props, model, progress) }
             { links(props, model, progress) }
         </div>
-    }
-}
-
-/// An exercise stays done while its shortest run is played, which need not pass the step's checks.
-fn phase(model: &Model, progress: &LessonProgress) -> Phase {
-    match progress.phase() {
-        Phase::Ready | Phase::Lost if model.jobs.shortest.is_some() => Phase::Done,
-        phase => phase,
     }
 }
 
@@ -107,25 +98,21 @@ fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
 /// The one filled button. It stays the same element, so that it keeps the keyboard's focus from screen to screen.
 fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
-    let (phase, is_rule) = (phase(model, progress), progress.lesson.rule);
+    let phase = progress.phase();
     let is_busy = phase == Phase::Running && model.playback.playing;
     let fixed = |key: &'static str, action: Learn| (key, words.get(key), action);
     let (id, label, action) = match (phase, progress.screen().name) {
         (Phase::Lost, _) => fixed("lesson-retry", Learn::Again),
         (Phase::Running, _) if is_busy => fixed("lesson-running", Learn::Show),
         (Phase::Running, _) => fixed("lesson-continue", Learn::Show),
-        (Phase::Ready, _) if is_rule => fixed("lesson-show", Learn::Show),
         (Phase::Ready, _) => {
             let task = progress.text(words, &format!("{}-task", progress.screen_key()));
             ("lesson-show", task, Learn::Show)
         }
-        (Phase::Done, _) if is_rule => return html! {},
         (Phase::Done, QUESTION) => fixed("lesson-answer", Learn::Next),
         (Phase::Done, BREAK) => match lessons().get(progress.number + 1) {
-            Some(next) if !next.rule => {
-                fixed("lesson-next-lesson", Learn::Begin(next.name.clone()))
-            }
-            _ => fixed("lesson-rules", Learn::List { rules: false }),
+            Some(next) => fixed("lesson-next-lesson", Learn::Begin(next.name.clone())),
+            None => fixed("lesson-rules", Learn::List { rules: false }),
         },
         (Phase::Done, _) => fixed("lesson-next", Learn::Next),
     };
@@ -144,8 +131,6 @@ fn links(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let link = |id: &'static str, key: &'static str, action: Action, is_off: bool| {
         html! { <button data-testid={id} disabled={is_off} onclick={props.handle.on(action)}>{ model.words.get(key) }</button> }
     };
-    let rules = progress.lesson.rule;
-    let list = if rules { "rule-list" } else { "lesson-list" };
     let run = if model.playback.playing {
         "pause"
     } else {
@@ -153,27 +138,20 @@ fn links(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     };
     html! {
         <div class="quiet-links">
-            { if rules { html! {} } else { link("lesson-back", "lesson-back", Learn::Back.into(), progress.is_at_start()) } }
+            { link("lesson-back", "lesson-back", Learn::Back.into(), progress.is_at_start()) }
             { link("lesson-run", run, Travel::TogglePlay.into(), false) }
             { link("lesson-again", "lesson-again", Learn::Again.into(), false) }
-            { link("lesson-list", list, Learn::List { rules }.into(), false) }
+            { link("lesson-list", "lesson-list", Learn::List { rules: false }.into(), false) }
         </div>
     }
 }
 
 /// What some screens have below their text.
 fn below(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
-    let words = &model.words;
-    let is_done = progress.is_step_done() || model.jobs.shortest.is_some();
-    match (progress.lesson.rule, is_done) {
-        (true, false) => {
-            html! { <p class="task">{ words.get(&format!("{}-task", progress.screen_key())) }</p> }
-        }
-        (true, true) => html! {
-            <div class="afterwards" data-testid="fell"><h3>{ words.get("rule-fell") }</h3><p>{ words.get(&format!("{}-fell", progress.key())) }</p>{ damage(props, model) }</div>
-        },
-        _ if progress.screen().name == BREAK => further(props, model, progress),
-        _ => guess(props, model, progress),
+    if progress.screen().name == BREAK {
+        further(props, model, progress)
+    } else {
+        guess(props, model, progress)
     }
 }
 
@@ -184,6 +162,7 @@ fn further(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html
     let recipes = is_of_clients.then(|| html! { <a href={RECIPES} target="_blank" rel="noopener">{ words.get("lesson-recipes") }</a> });
     html! {
         <div class="further">
+            { for (progress.number + 1 == lessons().len()).then(|| server_link(model)) }
             <button data-testid="lesson-leave" onclick={props.handle.on(Learn::Leave)}>{ words.get("lesson-leave") }</button>
             <a href={format!("#/print/{}", progress.lesson.name)} data-testid="print">{ words.get("lesson-print") }</a>
             { for recipes }

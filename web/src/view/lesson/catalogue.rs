@@ -3,7 +3,7 @@
 use core::ops::Range;
 
 use otterkeeper_sim::scenario::Lesson;
-use otterkeeper_web_model::boards;
+use otterkeeper_web_model::boards::{self, Board};
 use otterkeeper_web_model::clusters::{key_of, lessons};
 use otterkeeper_web_model::state::{Game, Learn, Model};
 use yew::prelude::*;
@@ -15,21 +15,21 @@ use crate::view::widgets::term::term_class;
 
 /// Each subject with the key of its tagline, its lessons, and the term whose colour it has.
 const SUBJECTS: [(&str, &str, Range<usize>, u64); 3] = [
-    ("Raft", "learn-raft", 0..6, 2),
-    ("ZooKeeper", "learn-zookeeper", 6..11, 4),
-    ("CAP", "learn-cap", 11..12, 0),
+    ("Raft", "learn-raft", 0..7, 2),
+    ("ZooKeeper", "learn-zookeeper", 7..12, 4),
+    ("CAP", "learn-cap", 12..13, 0),
 ];
 
 pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
     let words = &model.words;
-    let (rules, taught): (Vec<_>, Vec<_>) = lessons().into_iter().partition(|it| it.rule);
+    let taught = lessons();
     let is_finished = |lesson: &Lesson| steps_done(model, lesson) >= lesson.steps.len();
     let next = taught.iter().position(|it| !is_finished(it));
     let finished = taught.iter().filter(|it| is_finished(it)).count() as u64;
     let tile_of = |place: usize, lesson: &Lesson| {
         let (done, all) = (steps_done(model, lesson), lesson.steps.len());
         let progress = (done > 0 && done < all).then(|| format!("{done}/{all}"));
-        let state = (done >= all, !lesson.rule && next == Some(place));
+        let state = (done >= all, next == Some(place));
         tile(
             model,
             &key_of(lesson),
@@ -44,34 +44,34 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
         let form = if name == "Raft" { "leader" } else { "follower" };
         shelf((name.into(), words.get(tagline)), (form, term), tiles)
     });
-    let challenges = boards::challenges().enumerate().map(|(place, board)| {
-        let best = model.course.finished.get(board.key());
+    let challenge = |(number, board): (usize, &Board)| {
+        let best = model.course.finished.get(&board.score_key());
         let record = best.map(|best| words.with("challenge-best", &[("n", (*best).into())]));
         let start = handle.on(Game::Challenge(board.name().into()));
         tile(
             model,
             board.key(),
-            place,
+            number,
             (best.is_some(), false),
             record,
             start,
         )
+    };
+    let [challenges, rules] = [false, true].map(|is_rule| {
+        let boards = boards::challenges().filter(|it| it.is_rule() == is_rule);
+        (1..).zip(boards).map(challenge).collect()
     });
-    let rules = rules
-        .iter()
-        .enumerate()
-        .map(|(place, rule)| tile_of(place, rule));
     let mut shelves = Vec::from(subjects);
     shelves.extend([
         shelf(
             (words.get("challenges"), words.get("challenges-hint")),
             ("follower", 3),
-            challenges.collect(),
+            challenges,
         ),
         shelf(
             (words.get("rules"), words.get("rules-hint")),
             ("down", 6),
-            rules.collect(),
+            rules,
         ),
     ]);
     shelves.rotate_right(usize::from(model.course.rules_first));
@@ -80,7 +80,7 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
             <div class="welcome">
                 <h2>{ words.get("lesson-choose") }</h2>
                 <p>{ words.get("learn-problem") }</p>
-                <p>{ words.with("learn-progress", &[("n", finished.into())]) }{ " " }<a href="#/teach" data-testid="teach">{ words.get("teach") }</a></p>
+                <p>{ words.with("learn-progress", &[("n", finished.into()), ("all", (taught.len() as u64).into())]) }{ " " }<a href="#/teach" data-testid="teach">{ words.get("teach") }</a>{ " \u{b7} " }{ super::sheets::server_link(model) }</p>
             </div>
             { for shelves }
         </main>
@@ -105,7 +105,7 @@ fn shelf((name, tagline): (String, String), (form, term): (&str, u64), tiles: Ve
 fn tile(
     model: &Model,
     key: &str,
-    place: usize,
+    number: usize,
     (is_done, is_next): (bool, bool),
     progress: Option<String>,
     onclick: Callback<MouseEvent>,
@@ -113,7 +113,7 @@ fn tile(
     let mark = if is_done {
         html! { <b class="done" role="img" aria-label={model.words.get("learn-done")}>{ icon(icon::TICK) }</b> }
     } else {
-        html! { <b aria-hidden="true">{ place + 1 }</b> }
+        html! { <b aria-hidden="true">{ number }</b> }
     };
     html! {
         <li>

@@ -55,7 +55,7 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
                 { link("challenge-again", Game::Challenge(board.name().into()).into(), count == 0) }
                 <button data-testid="challenge-hint" aria-pressed={attempt.shows_hint.to_string()} disabled={attempt.is_solved()} onclick={handle.on(Game::ToggleHint)}>{ words.get("challenge-hint") }</button>
                 <a data-testid="challenge-solution" href={format!("{root}/challenge/{}/{SOLUTION}", board.name())}>{ words.get("challenge-solution") }</a>
-                { link("challenge-list", Learn::List { rules: false }.into(), false) }
+                { link("challenge-list", Learn::List { rules: board.is_rule() }.into(), false) }
             </div>
         </div>
     }
@@ -127,7 +127,7 @@ fn onward(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Html {
             Game::Challenge(attempt.board.name().into()).into(),
         ),
         Some(next) => ("challenge-next", Game::Challenge(next.name().into()).into()),
-        None => ("rules", Learn::List { rules: true }.into()),
+        None => ("challenge-list", Learn::List { rules: false }.into()),
     };
     html! {
         <button class="cta" id={MAIN_BUTTON} data-testid="challenge-onward" onclick={handle.on(action)}>

@@ -13,15 +13,9 @@ use crate::view::panels::spacetime::SpaceTime;
 use crate::view::stage::Stage;
 use crate::view::stage::menu::menu;
 
-/// Whether the page has this layout. The exercises on rules need the tools and the verdicts of the other one.
+/// Whether the page has this layout.
 pub(crate) fn is_open(model: &Model) -> bool {
-    model.course.attempt.is_some()
-        || !model.ui.more
-            && model
-                .course
-                .lesson
-                .as_ref()
-                .is_some_and(|one| !one.lesson.rule || model.ui.embedded)
+    model.course.attempt.is_some() || !model.ui.more && model.course.lesson.is_some()
 }
 
 /// `card` describes the selected link or message, and `spoken` is the latest event, for screen readers.
@@ -32,7 +26,7 @@ pub(crate) fn classroom(
     spoken: &str,
 ) -> Html {
     let progress = model.course.lesson.as_ref();
-    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs || one.lesson.rule)
+    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs)
         || matches!(model.look(), Some("logs" | "terms" | "links"));
     let logs = shows_logs.then(|| html! { <Logs ..of(Part::Logs) /> });
     // An embedded lesson without its text is a figure, which plays by itself.

@@ -1,14 +1,20 @@
-//! Documents for print: the summary of a lesson, and the page for teachers.
+//! Documents for print: the summary of a lesson, the page for teachers, and the way to a real
+//! cluster.
 
 use otterkeeper_sim::scenario::{Lesson, Order};
+use otterkeeper_web_model::boards::challenges;
 use otterkeeper_web_model::clusters::{key_of, lessons};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::screens::{ANSWER, BREAK, QUESTION};
-use otterkeeper_web_model::state::{Sheet, transcript};
+use otterkeeper_web_model::sentence::markup;
+use otterkeeper_web_model::state::{Model, Sheet, transcript};
 use yew::prelude::*;
+
+use crate::browser::{address, dom};
 
 /// What each lesson is about in the literature. "Raft" is Ongaro and Ousterhout, 2014, "ZooKeeper" is Hunt et al., 2010.
 const PAPERS: &[(&str, &str)] = &[
+    ("problem", "Raft 1, 2"),
     ("roles", "Raft 5.1, 5.2"),
     ("majority", "Raft 5.3"),
     ("catching-up", "Raft 5.3, 6, 7"),
@@ -53,6 +59,11 @@ pub(crate) fn Document(props: &DocumentProps) -> Html {
     let words = &Words::new(props.lang);
     let inside = match &props.sheet {
         Sheet::Teachers => teachers(words),
+        Sheet::Server => server(words),
+        Sheet::Lesson(name) if let Some(board) = challenges().find(|it| it.name() == name) => {
+            let text = |part| markup::plain(words, &words.get(&format!("{}-{part}", board.key())));
+            html! { <><h1>{ words.get(board.key()) }</h1><p>{ ["goal", "hint", "why"].map(text).join(" ") }</p></> }
+        }
         Sheet::Lesson(name) => {
             let lesson = lessons().into_iter().find(|lesson| lesson.name == *name);
             lesson.map_or_else(
@@ -64,6 +75,30 @@ pub(crate) fn Document(props: &DocumentProps) -> Html {
     html! { <main key="sheet" class="sheet" lang={words.lang.tag()} data-testid="sheet"><p class="back"><a href="#/learn">{ words.get("sheet-back") }</a></p>{ inside }</main> }
 }
 
+pub(crate) fn server_link(model: &Model) -> Html {
+    let target = model.ui.embedded.then_some("_blank");
+    html! { <a href={address::SERVER} {target} data-testid="run-server">{ model.words.get("real") }</a> }
+}
+
+fn server(words: &Words) -> Html {
+    let steps = [
+        ("real-start", "cargo xtask play"),
+        (
+            "real-use",
+            "target/play/otterkeeper create /motd hello\ntarget/play/otterkeeper get /motd",
+        ),
+        (
+            "real-clients",
+            "127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183",
+        ),
+    ];
+    let steps = steps.map(|(key, code)| html! { <li>{ words.get(key) }<pre>{ code }</pre></li> });
+    // Whoever publishes the page says where the project lives.
+    let source = dom::element("source").and_then(|it| it.get_attribute("href"));
+    let source = source.map(|href| html! { <a {href}>{ words.get("real-source") }</a> });
+    html! { <><h1>{ words.get("real") }</h1><p>{ words.get("real-intro") }</p>{ for source }<ol>{ for steps }</ol></> }
+}
+
 /// For each step all that its screens say, and its tasks. Then the three closing screens.
 fn texts(words: &Words, lesson: &Lesson) -> (Vec<(String, Vec<String>)>, [String; 3]) {
     let mut steps = vec![(String::new(), Vec::new()); lesson.steps.len()];
@@ -72,7 +107,7 @@ fn texts(words: &Words, lesson: &Lesson) -> (Vec<(String, Vec<String>)>, [String
         let place = [QUESTION, ANSWER, BREAK]
             .iter()
             .position(|it| *it == passage.screen);
-        if let Some(place) = place.filter(|_| !lesson.rule) {
+        if let Some(place) = place {
             closing[place] = passage.text;
             continue;
         }
@@ -98,8 +133,9 @@ fn summary(words: &Words, lesson: &Lesson) -> Html {
 }
 
 fn teachers(words: &Words) -> Html {
-    let lessons = lessons().into_iter().filter(|lesson| !lesson.rule);
-    let lessons = lessons.map(|lesson| of_teachers(words, &lesson));
+    let lessons = lessons()
+        .into_iter()
+        .map(|lesson| of_teachers(words, &lesson));
     let other = Words::new(match words.lang {
         Lang::En => Lang::Ko,
         Lang::Ko => Lang::En,

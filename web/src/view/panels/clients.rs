@@ -59,18 +59,6 @@ pub(crate) fn Clients(props: &PanelProps) -> Html {
     }
 }
 
-/// The command line alone, below the ZooKeeper stage.
-#[component]
-pub(crate) fn Console(props: &PanelProps) -> Html {
-    let model = props.handle.read();
-    let words = &model.words;
-    html! {
-        <section class="console" aria-label={words.get("command")}>
-            { console(props, &model) }{ chooser(props, &model, &words.get("clients-at")) }
-        </section>
-    }
-}
-
 fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
     let words = &model.words;
     let on = model.console.client == Some(client.id);
@@ -241,7 +229,7 @@ fn console(props: &PanelProps, model: &Model) -> Html {
                 <div class="log" data-testid="command-output" role="log" tabindex="0">{ shown }</div>
                 <label><span>{ prompt }</span><input id="command" data-testid="command" autocomplete="off" autocapitalize="off" spellcheck="false" aria-label={words.get("command")} placeholder={words.get("command-hint")} onkeydown={enter} /></label>
             </div>
-            { for model.shows_panels().then(|| html! { <div class="try" role="group" aria-label={words.get("command-try")}>{ tries }</div> }) }
+            <div class="try" role="group" aria-label={words.get("command-try")}>{ tries }</div>
         </>
     }
 }

@@ -2,7 +2,6 @@
 
 mod branches;
 pub(crate) mod compare;
-mod find;
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::i18n::seconds;
@@ -10,7 +9,6 @@ use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Branch, Model, Timeline, Travel, Until};
 use yew::prelude::*;
 
-use self::find::Find;
 use crate::browser::{dom, local_storage};
 use crate::model_handle::PanelProps;
 use crate::view::controls::export::ExportMenu;
@@ -73,7 +71,6 @@ pub(crate) fn Runs(props: &PanelProps) -> Html {
                 <input id="goto" inputmode="decimal" placeholder="1.250" onkeydown={go} /><span class="unit">{ "s" }</span>
             </div>
             { if props.narrow { html! { <ExportMenu ..props.clone() /> } } else { html! {} } }
-            <Find ..props.clone() />
             <h3>{ words.get("runs") }</h3>
             { branches::tree(props, &model) }
             <div class="branches">{ branches(props, &model) }</div>

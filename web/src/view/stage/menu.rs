@@ -135,7 +135,7 @@ fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {
         action,
     };
     let view = model.cluster().clients().find(|it| it.id == id);
-    let Some((view, guest)) = view.zip(model.guests().into_iter().find(|it| it.id == id)) else {
+    let Some(view) = view else {
         return vec![entry(
             "restart",
             "client-restart",
@@ -147,22 +147,15 @@ fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {
     } else {
         "tool-pause"
     };
-    // The simulator cuts only links between nodes, so a client is cut off along with its node.
-    let (cut, verb) = if model.cluster().is_isolated(guest.home) {
-        ("tool-rejoin", "rejoin")
-    } else if model.is_pinned(id) {
-        ("client-cut-off", "isolate")
+    let cut = if model.is_client_cut(id) {
+        "client-reconnect"
     } else {
-        ("client-cut-node", "isolate")
+        "client-cut-off"
     };
     vec![
         entry("kill", "client-kill", Client::Kill(id).into()),
         entry("pause", pause, Client::PauseOrResume(id).into()),
-        entry(
-            "isolate",
-            cut,
-            Intervene::Script(format!("{verb} {}", guest.home)).into(),
-        ),
+        entry("isolate", cut, Client::CutOrHeal(id).into()),
     ]
 }
 
@@ -250,12 +243,19 @@ fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
     let node = bounds(id)?;
     let members = model.cluster().members().into_iter();
     let otters: Vec<_> = members.filter_map(bounds).collect();
+    // The inspector shows the very node whose menu this is.
+    let inspector = element("slot")
+        .filter(|_| !model.ui.narrow)
+        .map(|it| it.get_bounding_client_rect());
+    let edge = inspector
+        .filter(|it| it.width() > 0.0)
+        .map_or(window.width(), |it| it.left());
     let is_free = |left: &f64| {
         let right = left + WIDTH;
         let is_clear = otters
             .iter()
             .all(|it| it.right() <= *left || right <= it.left());
-        is_clear && 0.0 <= *left && right <= window.width()
+        is_clear && 0.0 <= *left && right <= edge
     };
     let distance = |left: &f64| (2.0 * left + WIDTH - node.left() - node.right()).abs();
     let columns = otters

@@ -78,6 +78,10 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
     );
     let data = found
         .and_then(|znode| znode.data())
+        // The root of settings holds a random mark, which means nothing to a visitor.
+        .filter(|data| {
+            model.scene().is_none() || data.len() < 32 || !data.iter().all(u8::is_ascii_hexdigit)
+        })
         .filter(|data| !data.is_empty());
     let data =
         data.map(|data| sentence::stored_name(&command::show(data.get(..64).or(Some(data)))));

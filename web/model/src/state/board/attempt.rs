@@ -59,7 +59,7 @@ impl Model {
             return false;
         };
         self.set_up(board);
-        (self.course.learning, self.course.rules_first) = (true, false);
+        (self.course.learning, self.course.rules_first) = (true, board.is_rule());
         self.playback.playing = false;
         let is_solution = moves == SOLUTION;
         self.course.attempt = Some(Attempt {
@@ -152,7 +152,7 @@ impl Model {
             let best = self
                 .course
                 .finished
-                .entry(board.key().into())
+                .entry(board.score_key())
                 .or_insert(u64::MAX);
             *best = (*best).min(count as u64);
         }

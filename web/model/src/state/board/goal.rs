@@ -1,7 +1,7 @@
 //! Judges a step of a challenge by the simulator's state and events, whatever the moves were.
 //!
-//! Besides the core's conditions, a step may check `overwritten` or `stale write`. With
-//! `lasts SPAN`, its conditions must go on holding for that long after a move has ended.
+//! Besides the core's conditions, a step may check `overwritten`, `one copy` or `stale write`.
+//! With `lasts SPAN`, its conditions must go on holding for that long after a move has ended.
 
 use otterkeeper_sim::base::id::{Index, LogId};
 use otterkeeper_sim::base::time::Span;
@@ -15,6 +15,8 @@ pub(super) enum Goal {
     Lasting(Progress, Span),
     /// A majority replaces one of these entries, each of which a majority has had on disk.
     Overwritten(Vec<LogId>),
+    /// A client has been told of an entry that only one log has.
+    OneCopy,
     /// The storage accepts a write from an earlier lock holder after one from a later holder.
     StaleWrite {
         highest: Index,
@@ -29,6 +31,7 @@ impl Goal {
         let progress = conditions(checks.iter().copied().filter(|it| lasts(it).is_none()));
         match (&checks[..], checks.iter().find_map(lasts)) {
             (["overwritten"], _) => Self::Overwritten(Vec::new()),
+            (["one copy"], _) => Self::OneCopy,
             (["stale write"], _) => Self::StaleWrite {
                 highest: Index(0),
                 is_seen: false,
@@ -53,7 +56,7 @@ impl Goal {
                     *highest = token.max(*highest);
                 }
             }
-            Self::Overwritten(_) => {}
+            Self::Overwritten(_) | Self::OneCopy => {}
         }
     }
 
@@ -63,6 +66,13 @@ impl Goal {
             Self::Conditions(progress) => progress.is_done(sim),
             Self::Lasting(progress, span) => has_move_ended && lasts(progress, sim, *span),
             Self::Overwritten(stored) => is_overwritten(stored, sim),
+            Self::OneCopy => sim.clients().any(|client| {
+                let nodes = sim.nodes().filter_map(|id| sim.node(id));
+                nodes
+                    .filter(|node| node.last().index >= client.last_zxid)
+                    .count()
+                    == 1
+            }),
             Self::StaleWrite { is_seen, .. } => *is_seen,
         }
     }

@@ -1,9 +1,9 @@
-//! The scenes and the challenges, played by their buttons.
+//! The challenges, played by their buttons.
 
 use super::attempt::{Attempt, SOLUTION};
 use super::*;
 use crate::i18n::Lang;
-use crate::state::{Client, Intervene, News, Tie, Travel, Ui};
+use crate::state::{Client, Intervene, Travel, Ui};
 
 fn attempt(model: &Model) -> &Attempt {
     model.course.attempt.as_ref().unwrap()
@@ -20,9 +20,12 @@ fn watch(model: &mut Model, frames: usize) {
 }
 
 #[test]
-fn every_solution_works_at_any_pace_and_breaks_no_guarantee() {
+fn every_solution_works_at_any_pace_and_only_bugs_break_guarantees() {
     let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../www/challenges"));
-    assert_eq!(boards::challenges().count(), files.unwrap().count());
+    assert_eq!(
+        boards::challenges().filter(|it| !it.is_rule()).count(),
+        files.unwrap().count()
+    );
     for board in boards::challenges() {
         let name = board.name();
         let linked = opened(name, &board.solution.join("."));
@@ -36,14 +39,14 @@ fn every_solution_works_at_any_pace_and_breaks_no_guarantee() {
             watch(&mut model, 200);
             assert_eq!(model.digest(), linked.digest(), "{name}");
             assert_eq!(
-                model.course.finished[board.key()],
+                model.course.finished[&board.score_key()],
                 board.par() - 1,
                 "{name}"
             );
-            assert_eq!(
-                (model.sim().settings().planted, model.broken_guarantee()),
-                (None, None)
-            );
+            assert_eq!(model.planted().is_some(), board.is_rule(), "{name}");
+            // Two of the bugs cost only progress.
+            let breaks = board.is_rule() && !["equal-timeouts", "no-pre-vote"].contains(&name);
+            assert_eq!(model.broken_guarantee().is_some(), breaks, "{name}");
         }
         let mut shown = opened(name, SOLUTION);
         watch(&mut shown, 450);
@@ -69,6 +72,15 @@ fn other_solutions_count_and_near_misses_do_not() {
         ("two-holders", "freeze-a.store-a.store-b.wake-a", true),
         ("two-holders", "freeze-a.store-b.store-a.wake-a", true),
         ("two-holders", "store-a.kill-a.store-b", false),
+        ("forget-vote", "ask-3.reboot-2.ask-1", true),
+        ("forget-vote", "ask-1.ask-3", false),
+        ("no-log-check", "write.isolate-1.campaign-3", false),
+        ("own-fsync", "isolate-3.write.crash-1", false),
+        ("own-fsync", "slow-1.write.crash-1", false),
+        ("equal-timeouts", "kill-2.wait.wait", false),
+        ("no-pre-vote", "isolate-1.rejoin-1", false),
+        ("no-pre-vote", "isolate-2.isolate-3.rejoin-2", false),
+        ("deposed-reads", "write.isolate-1.read", false),
         ("standstill", eight_cuts, true),
         ("standstill", "cut-1-2.cut-1-3.cut-1-4", false),
         ("overwrite", "rejoin-5.campaign-5.round.round.round", false),
@@ -123,79 +135,32 @@ fn a_challenge_allows_only_its_own_moves() {
     assert!(!model.open_challenge("two-holders", "isolate-1.store-b.store-a"));
 }
 
-/// Opens a scene, and lets six seconds pass after each button.
-fn played(name: &str, buttons: &[&str]) -> Model {
-    let mut model = Model::new(3, 1, Lang::En);
-    assert!(model.open_scene(name) && !model.is_touched());
-    model.update(Travel::Speed(2));
-    for id in buttons {
-        assert!(model.press(id).is_some(), "{name}: {id}");
-        watch(&mut model, 15);
-    }
-    model
-}
-
-fn doings(model: &Model) -> Vec<String> {
-    let guests = model.tree_layout().1.into_iter();
-    guests.map(|guest| model.card(guest).doing).collect()
-}
-
 #[test]
-fn the_buttons_of_each_scene_do_what_they_say() {
-    let queue = played("queue", &["finish", "take", "take", "kill-worker", "put"]);
-    assert_eq!(doings(&queue), ["killed", "working on a job", "idle"]);
-    let settings = played(
-        "configuration",
-        &["publish", "renew", "publish-twice", "renew"],
-    );
-    assert_eq!(doings(&settings)[1..], ["Read v4"; 3]);
-    let group = played("membership", &["join", "resign", "kill-master"]);
-    assert_eq!(
-        doings(&group),
-        ["idle", "killed", "is the master", "sees C"]
-    );
-    let lock = played(
-        "lock",
-        &["lock", "unlock", "freeze-holder", "store", "store-late"],
-    );
-    let storage = lock.storages().remove(0);
-    assert_eq!(
-        (storage.value.as_str(), storage.write.unwrap().1),
-        ("v1 (by C)", News::Rejected)
-    );
-}
-
-#[test]
-fn a_watch_rings_while_its_notification_travels() {
-    let mut model = Model::new(3, 1, Lang::En);
-    model.open_scene("configuration");
-    model.update(Game::Press("publish".into()));
-    let (mut requests, mut rings) = (0, 0);
-    for _ in 0..100 {
-        model.frame(50.0);
-        let says = |text: &str| model.parcels().iter().any(|it| it.text == text);
-        let (layout, guests) = model.tree_layout();
-        let is_ringing = model
-            .threads(&layout, &guests)
-            .0
-            .iter()
-            .any(|it| it.tie == Tie::Rings);
-        assert_eq!(is_ringing, says("/config changed"));
-        requests += usize::from(says("set v2"));
-        rings += usize::from(is_ringing);
-    }
-    assert!(
-        requests >= 5 && rings >= 10,
-        "too few frames: {requests} and {rings}"
-    );
-}
-
-#[test]
-fn undo_leaves_the_setup_of_a_scene_alone() {
-    let mut model = played("lock", &["unlock"]);
-    (0..3).for_each(|_| model.update(Travel::Undo));
-    assert_eq!(
-        doings(&model),
-        ["holds the lock", "waiting its turn", "idle"]
-    );
+fn every_planted_bug_ends_on_a_picture_of_its_damage() {
+    // Each node's role, term and value, and then the clients' cards.
+    let pictures = [
+        "Leader 2 kelp, Follower 2 kelp, Leader 2 kelp",
+        "Leader 1 crab, Follower 2 crab, Leader 2 kelp, Accepted (stored on 2 of 3)",
+        "Leader 3 crab, Follower 4 kelp, Follower 4 kelp, Follower 4 kelp, Leader 4 kelp, No answer (committed anyway)",
+        "Follower 1 , Follower 1 crab, Follower 1 kelp, Accepted ()",
+        "Candidate 4 kelp, Candidate 4 kelp",
+        "Follower 4 kelp, Follower 1 kelp, Candidate 4 kelp",
+        "Leader 1 kelp, Leader 2 crab, Follower 2 crab, Accepted (stored on 2 of 3), Read kelp ()",
+    ];
+    let picture = |board: &Board| {
+        let model = opened(board.name(), &board.solution.join("."));
+        let mut facts = Vec::new();
+        for node in model.sim().nodes().filter_map(|id| model.sim().node(id)) {
+            let value = model.held_by(node.id()).unwrap_or_default();
+            facts.push(format!("{:?} {} {value}", node.role(), node.term()));
+        }
+        let reports = model
+            .guests()
+            .into_iter()
+            .filter_map(|it| model.call_report(it));
+        facts.extend(reports.map(|it| format!("{} ({})", it.verdict, it.detail)));
+        facts.join(", ")
+    };
+    let rules = boards::challenges().filter(|it| it.is_rule());
+    assert_eq!(Vec::from_iter(rules.map(picture)), pictures);
 }

@@ -8,6 +8,7 @@ use otterkeeper_sim::request::{EventKind, WatchEvent};
 use otterkeeper_sim::service::tree::Znode;
 use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, SimAction, Store};
 
+use super::application::RECENT;
 use crate::clusters::WORKLOAD;
 use crate::layout::tree::{TreeLayout, short};
 use crate::sentence::{client_name, stored_name};
@@ -89,9 +90,17 @@ impl Model {
                 SimAction::Recipe {
                     wish: RecipeCommand::Stand { path },
                     ..
+                }
+                | SimAction::Loop {
+                    command: RecipeCommand::Stand { path },
+                    ..
                 } if path == parent => Some(name.replace("lock", "ticket")),
                 SimAction::Recipe {
                     wish: RecipeCommand::Join { path: group },
+                    ..
+                }
+                | SimAction::Loop {
+                    command: RecipeCommand::Join { path: group },
                     ..
                 } if group == parent => {
                     let deleted = || {
@@ -108,24 +117,23 @@ impl Model {
         renamed.unwrap_or(name)
     }
 
-    /// What has happened at clients since the last intervention, the latest first.
+    /// What has happened at clients since the last intervention, or just now in a scene. The latest
+    /// comes first.
     pub(crate) fn client_events(
         &self,
     ) -> impl DoubleEndedIterator<Item = (ClientId, &ClientEvent)> {
-        let last = self
-            .run
-            .interventions()
-            .last()
-            .filter(|_| self.is_touched());
-        let since = last.map_or(u64::MAX, |one| one.event);
-        self.run
-            .journal_after(since)
-            .iter()
-            .rev()
-            .filter_map(|event| match &event.what {
-                EventDetail::Client { client, event } => Some((*client, event)),
-                _ => None,
-            })
+        let recent = if self.scene().is_some() {
+            let (journal, now) = (self.run.journal(), self.sim().now());
+            &journal[journal.partition_point(|it| now.since(it.time) > RECENT)..]
+        } else {
+            let last = self.run.interventions().last();
+            self.run
+                .journal_after(last.map_or(u64::MAX, |one| one.event))
+        };
+        recent.iter().rev().filter_map(|event| match &event.what {
+            EventDetail::Client { client, event } => Some((*client, event)),
+            _ => None,
+        })
     }
 
     /// The notification that a client's card keeps: the first, which the others follow from.
@@ -171,6 +179,7 @@ impl Model {
                 "card-will-write",
             ),
             (is_frozen, "role-paused"),
+            (self.is_client_cut(guest.id), "card-cut-off"),
             (!guest.is_attached, "card-no-connection"),
             (is_master, "card-master"),
         ];
@@ -178,8 +187,18 @@ impl Model {
             .iter()
             .find(|(is_so, _)| *is_so)
             .map(|(_, key)| words.get(key));
+        let input = self.sim().application_input(guest.id).unwrap_or("\u{2013}");
+        // A server keeps its settings whatever happens to its connection.
+        let has_settings = !guest.is_gone && recipes.iter().any(|it| it.kind == RecipeKind::Reader);
+        let state = state.map(|it| {
+            if has_settings {
+                format!("{input}, {it}")
+            } else {
+                it
+            }
+        });
         let doing = state
-            .or_else(|| self.activity(&recipes))
+            .or_else(|| self.activity(&recipes, input))
             .unwrap_or_else(|| match &report {
                 Some(it) if matches!(it.outcome, Outcome::Accepted | Outcome::Waiting) => {
                     it.call.clone()
@@ -258,11 +277,17 @@ impl Model {
     }
 
     /// What a client's recipes are doing. Being registered is the least interesting.
-    fn activity(&self, recipes: &[RecipeView<'_>]) -> Option<String> {
-        let active = recipes.iter().filter(|it| it.status != RecipeStatus::Idle);
+    fn activity(&self, recipes: &[RecipeView<'_>], input: &str) -> Option<String> {
+        let is_running = self.scene().is_some();
+        let active = recipes
+            .iter()
+            .filter(|it| is_running || it.status != RecipeStatus::Idle);
         let recipe = active.min_by_key(|it| it.kind == RecipeKind::Member)?;
         let key = match (recipe.kind, recipe.status) {
-            (_, RecipeStatus::Busy) => "card-busy",
+            (RecipeKind::Reader, _) => "card-uses",
+            (RecipeKind::Producer, _) => "card-adds",
+            (RecipeKind::Writer, _) => "card-publishes",
+            (_, RecipeStatus::Busy | RecipeStatus::Idle) => "card-busy",
             (RecipeKind::Roll | RecipeKind::Directory, _) => "card-sees",
             (RecipeKind::Lock, RecipeStatus::Holding { .. }) => "card-holds-lock",
             (RecipeKind::Lock | RecipeKind::Election, _) => "card-in-line",
@@ -277,7 +302,10 @@ impl Model {
             .map(|it| stored_name(&String::from_utf8_lossy(&it.data)));
         let who = group.reduce(|all, name| format!("{all} {name}"));
         let who = who.unwrap_or_else(|| "\u{2013}".into());
-        Some(self.words.with(key, &[("who", who.into())]))
+        Some(
+            self.words
+                .with(key, &[("who", who.into()), ("what", input.into())]),
+        )
     }
 
     fn stores(&self) -> Vec<(&str, Option<&Store>)> {

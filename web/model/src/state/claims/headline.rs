@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{ClientEvent, SimAction};
+use otterkeeper_sim::sim::SimAction;
 
 use super::aftermath::Aftermath;
 use crate::i18n::Word;
@@ -104,35 +104,30 @@ impl Model {
                 words.with("news-broken-what", &names),
             );
         }
-        let has_majority = 2 * together(self.cluster()).len() > self.voters().len();
-        if self.shows_tree() && has_majority {
-            let goal = self.scene().map(|scene| format!("{}-goal", scene.key()));
-            let detail = self.advice_on_tree();
-            return plain(
-                words.get(goal.as_deref().unwrap_or("news-tree")),
-                words.get(detail),
-            );
+        let is_led = self
+            .leader()
+            .is_some_and(|id| !self.cluster().is_paused(id) && self.reaches_majority(id));
+        if !self.shows_tree() || !is_led {
+            return self.headline_of_raft();
         }
-        self.headline_of_raft()
-    }
-
-    /// The key of the line below the headline of the ZooKeeper stage.
-    fn advice_on_tree(&self) -> &'static str {
-        let holders = self
-            .cluster()
-            .clients()
-            .flat_map(|it| self.sim().tokens(it.id));
-        let newest = holders.map(|(_, token)| token).max();
-        let is_stale = |(_, event): (_, &ClientEvent)| matches!(*event, ClientEvent::Stored { token, refused: None, .. } if Some(token) < newest);
-        if !self.playback.playing {
-            "news-paused"
-        } else if self.scene().is_some() && self.client_events().any(is_stale) {
-            "news-not-fenced-yet"
-        } else if self.tree_layout().1.iter().any(|guest| guest.is_gone) {
-            "news-click-killed"
-        } else {
-            "news-click-client"
-        }
+        let news = self.scene().and_then(|scene| self.application_news(scene));
+        let (text, detail) = news.unwrap_or_else(|| {
+            let has_killed = self.tree_layout().1.iter().any(|guest| guest.is_gone);
+            let advice = if has_killed {
+                "news-click-killed"
+            } else {
+                "news-click-client"
+            };
+            (words.get("news-tree"), words.get(advice))
+        });
+        plain(
+            text,
+            if self.playback.playing {
+                detail
+            } else {
+                words.get("news-paused")
+            },
+        )
     }
 
     fn headline_of_raft(&self) -> Headline {

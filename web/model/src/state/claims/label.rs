@@ -28,6 +28,10 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
             })?,
             _ => return None,
         },
+        // An application reads all the time. Its writes and its notifications tell the story.
+        PacketBody::Request { .. } | PacketBody::Reply { .. } if model.scene().is_some() => {
+            change(flight)?
+        }
         PacketBody::Request { .. } => asked(request_of(model, flight)?)?,
         PacketBody::Reply { reply, .. } => {
             let asked = asked(request_of(model, flight)?)?;
@@ -41,6 +45,19 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
         _ => return None,
     };
     Some((text, None))
+}
+
+/// The last operation of a write that is on its way to the cluster.
+fn change(flight: &Packet) -> Option<String> {
+    let request = match &flight.cargo {
+        PacketBody::Request {
+            request: Request::Once(once),
+            ..
+        } => once.change.clone().request(),
+        PacketBody::Request { request, .. } => request.clone(),
+        _ => return None,
+    };
+    asked(&Request::Write(request.ops()?.last()?.clone()))
 }
 
 /// The request that a message carries or answers, unless it belongs to the workload.

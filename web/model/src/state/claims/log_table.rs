@@ -8,8 +8,9 @@ use crate::state::observed::TAIL;
 use crate::state::observed::logs::KEPT_BRIEFLY;
 use crate::state::{Copies, Model};
 
-/// The number of columns in the full form.
-const COLUMNS: u64 = 8;
+/// The full form has this many columns, and one more for each `FULL_COLUMN` pixels of a wide window.
+const COLUMNS: usize = 5;
+const FULL_COLUMN: usize = 110;
 /// A wider window than this gives the brief form more columns, in pixels.
 const USUAL_WIDTH: usize = 1_280;
 const WIDTH_PER_COLUMN: usize = 400;
@@ -63,16 +64,13 @@ impl Model {
             .map(|id| self.log_ends(*id).0.0)
             .max()
             .unwrap_or(0);
-        // An exercise's damage may be to any entry, such as one that opens a session.
-        let is_exercise = self.course.lesson.as_ref().is_some_and(|it| it.lesson.rule);
-        if !self.ui.more && !is_exercise || self.course.attempt.is_some() {
+        if !self.ui.more || self.course.attempt.is_some() {
             return self.brief_table(last);
         }
-        let furthest = last.saturating_sub(COLUMNS);
+        let count = (COLUMNS + self.ui.width.saturating_sub(USUAL_WIDTH) / FULL_COLUMN) as u64;
+        let furthest = last.saturating_sub(count);
         let back = self.ui.log_back.min(furthest);
-        let columns: Vec<u64> = (1..=COLUMNS)
-            .map(|column| furthest - back + column)
-            .collect();
+        let columns: Vec<u64> = (1..=count).map(|column| furthest - back + column).collect();
         let row = |node| {
             let commit = self.cluster().member(node).map(|member| member.commit.0);
             let cell = |index| {

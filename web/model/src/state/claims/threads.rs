@@ -1,5 +1,6 @@
 //! The threads between znodes and clients on the ZooKeeper stage, and their labels.
 
+use otterkeeper_sim::recipe::RecipeKind;
 use otterkeeper_sim::sim::{ClientId, End, PacketBody};
 
 use crate::layout::geometry::{Point, along};
@@ -111,7 +112,16 @@ impl Model {
         // A watch lives in a connection, whatever a dead or frozen client remembers.
         let is_connected =
             cluster.clients().any(|it| it.id == id && it.attached) && !self.session_left(id).1;
-        for (path, _) in cluster.watches(id).filter(|_| is_connected).take(THREADS) {
+        // A reader of settings has a persistent watch.
+        let readers = cluster
+            .recipes(id)
+            .into_iter()
+            .filter(|it| it.kind == RecipeKind::Reader);
+        let watches = cluster
+            .watches(id)
+            .map(|it| it.0)
+            .chain(readers.map(|it| it.path));
+        for path in watches.filter(|_| is_connected).take(THREADS) {
             let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
             let rings = incoming.any(
                 |it| matches!(&it.cargo, PacketBody::Watch { event, .. } if event.path == path),
@@ -121,6 +131,8 @@ impl Model {
         // A watch that has been renewed takes the same way.
         let notified = self.notification(id).map(|event| event.path.as_str());
         let notified = notified.filter(|path| !ties.contains(&(Tie::Watches, path)));
+        // In a scene, the znode may be gone from the picture already.
+        let notified = notified.filter(|_| self.scene().is_none());
         ties.extend(notified.map(|path| (Tie::Notified, path)));
         ties
     }

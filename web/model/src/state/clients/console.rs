@@ -79,6 +79,10 @@ impl Model {
             }
             Client::Disconnect(client) => self.act(vec![SimAction::DropClient(client)]),
             Client::Kill(client) => self.act(vec![SimAction::KillClient(client)]),
+            Client::CutOrHeal(id) if self.is_client_cut(id) => {
+                self.act(vec![SimAction::HealClient(id)])
+            }
+            Client::CutOrHeal(id) => self.act(vec![SimAction::CutClient(id)]),
             Client::Restart(client) => self.act(Vec::from_iter(self.opening_of(client).cloned())),
             Client::PauseOrResume(client) => {
                 let paused = self.client_view(client).is_some_and(|view| view.paused);

@@ -93,12 +93,8 @@ impl Model {
         })
     }
 
-    /// Whether a client knows a single node, and so cannot fail over.
-    pub fn is_pinned(&self, id: ClientId) -> bool {
-        matches!(
-            self.opening_of(id),
-            Some(SimAction::OpenClientWith { servers, .. }) if servers.len() == 1
-        )
+    pub fn is_client_cut(&self, id: ClientId) -> bool {
+        self.sim().is_client_cut(id)
     }
 
     /// Gives each client a place on the shore that is closer to its node.

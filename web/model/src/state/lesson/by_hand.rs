@@ -19,7 +19,6 @@ const PATIENCE: f64 = 40_000.0;
 enum Act {
     /// Lets time run.
     Run,
-    Stop,
     /// Selects the node of this role, and uses its menu.
     Node(&'static str, Intervene),
     /// A button or a key that needs no selection.
@@ -33,7 +32,7 @@ enum Act {
     Until(&'static str),
 }
 
-use Act::{All, Button, Node, Run, Stop, Types, Until, Write};
+use Act::{All, Button, Node, Run, Types, Until, Write};
 
 /// What the task of a step asks for. Steps of clients are done by the button.
 fn task(step: &str) -> Vec<Act> {
@@ -84,31 +83,9 @@ fn task(step: &str) -> Vec<Act> {
             Node("2", Intervene::Campaign),
         ],
         "split-vote four" => vec![kill("leader"), Until("leader"), kill("leader")],
-        "no-log-check break" => vec![
-            isolate("5"),
-            Write,
-            Until("seen * is told"),
-            Stop,
-            kill("leader"),
-            All(Intervene::HealAll),
-            Node("5", Intervene::Campaign),
-        ],
-        "own-fsync break" => vec![
-            isolate("3"),
-            All(Intervene::Script("slow-disk 1 80ms..160ms".into())),
-            Write,
-        ],
-        "equal-timeouts break" => vec![
-            Node("1", Intervene::Campaign),
-            Node("2", Intervene::Campaign),
-        ],
-        "no-pre-vote break" => vec![isolate("3"), Until("term 3 > 3"), All(Intervene::HealAll)],
         _ => vec![Button],
     }
 }
-
-/// Tasks that are too much for hands, and say so.
-const SHOWN: [&str; 3] = ["forget-vote break", "old-term break", "deposed-reads break"];
 
 fn node(model: &Model, role: &str) -> Option<NodeId> {
     let sim = model.sim();
@@ -144,7 +121,6 @@ fn is_done(model: &Model, step: usize) -> bool {
 fn act(model: &mut Model, act: Act, gap: f64, since: u64) {
     match act {
         Run => model.update(Travel::Play(true)),
-        Stop => model.update(Travel::Play(false)),
         Node(role, action) => {
             let id = node(model, role);
             model.update(Ui::Select(id.map(Selection::Node)));
@@ -205,13 +181,6 @@ fn visit(model: &mut Model, key: &str, step: usize, (gap, is_early): (f64, bool)
     while !is_done(model, step) && waited < PATIENCE {
         model.frame(FRAME);
         waited += FRAME;
-        // A node that was refused is asked to stand again.
-        if waited % 6_000.0 < FRAME
-            && let Some(again @ Node(_, Intervene::Campaign)) = task(key).pop()
-            && key == "no-log-check break"
-        {
-            act(model, again, 0.0, since);
-        }
     }
     is_done(model, step).then_some(waited)
 }
@@ -265,7 +234,7 @@ fn every_task_can_be_done_by_hand_at_any_pace() {
                 !model.playback.playing,
                 "{said}: a step begins with time paused"
             );
-            if !one.is_reading() && !SHOWN.contains(&&*key) {
+            if !one.is_reading() {
                 match succeed(&mut model, &key, step, pace) {
                     Some(waited) if longest.0 < waited => longest = (waited, said),
                     Some(_) => {}

@@ -151,8 +151,7 @@ impl Model {
     /// Ticks off the lines that the visitor has done by hand, in any order, so that the button does
     /// not do them again. If only waiting is left of the task, time starts to run.
     pub(super) fn follow_visitor(&mut self) {
-        // The exercises on rules depend on exact moments, which their visitors choose.
-        let Some(mut progress) = self.course.lesson.take_if(|one| !one.lesson.rule) else {
+        let Some(mut progress) = self.course.lesson.take() else {
             return;
         };
         let all = self.run.interventions();

@@ -68,7 +68,7 @@ fn every_lesson_can_be_done_by_its_button() {
                 let one = progress(model);
                 let is_between =
                     one.is_step_done() && one.screen + 1 == one.screens[one.step].len();
-                if 0 < speed && is_between && one.screen().has_task() && !one.lesson.rule {
+                if 0 < speed && is_between && one.screen().has_task() {
                     model.playback.playing = true;
                     (0..60).for_each(|_| model.frame(ms));
                     model.playback.playing = false;
@@ -121,7 +121,7 @@ fn faults(progress: &LessonProgress, words: &Words) -> Vec<String> {
 fn every_screen_is_short_names_who_is_there_and_comes_soon() {
     let languages = [Lang::En, Lang::Ko].map(Words::new);
     let mut wrong = Vec::new();
-    for lesson in lessons().iter().filter(|lesson| !lesson.rule) {
+    for lesson in &lessons() {
         let mut keys = BTreeSet::new();
         press_through(&mut opened(&lesson.name, 0), 16.0, |model, waited| {
             let key = progress(model).text_key();
@@ -142,7 +142,7 @@ fn every_screen_is_short_names_who_is_there_and_comes_soon() {
 
 #[test]
 fn going_back_opens_every_screen_before_its_task() {
-    for lesson in lessons().iter().filter(|lesson| !lesson.rule) {
+    for lesson in &lessons() {
         let screens = screens_of(lesson).concat();
         let mut model = opened(&lesson.name, 0);
         model.update(Travel::Speed(1));
@@ -218,7 +218,7 @@ fn isolating_and_writing_by_hand_counts_in_either_order_and_for_any_follower() {
 
 #[test]
 fn a_printed_lesson_says_what_its_screens_say() {
-    for lesson in lessons().iter().filter(|lesson| !lesson.rule) {
+    for lesson in &lessons() {
         let (mut model, mut shown) = (opened(&lesson.name, 0), Vec::new());
         model.update(Travel::Speed(2));
         press_through(&mut model, 100.0, |model, _| {

@@ -11,7 +11,7 @@ pub struct Passage {
     pub step: usize,
     pub screen: &'static str,
     pub text: String,
-    /// The button, and the text that follows it. An exercise has none of the latter.
+    /// The button, and the text that follows it.
     pub task: Option<(String, String)>,
 }
 

@@ -1,6 +1,7 @@
 //! The znodes that have been deleted since the last intervention. The ZooKeeper stage draws them
 //! dashed, so that the effect of an action is still in the picture when time stops.
 
+use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::service::tree::{Tree, Znode};
 
 use super::effects::most_applied;
@@ -8,6 +9,7 @@ use crate::state::{LessonProgress, Model, Phase};
 
 /// How many znodes are compared. The stage has room for far fewer.
 const COMPARED: usize = 100;
+const SHOWN_IN_SCENES: Span = Span::from_ms(8_000);
 
 /// The tree as the last intervention found it.
 #[derive(Default)]
@@ -47,7 +49,20 @@ impl Model {
             znode.stat().czxid <= node.applied()
                 && node.machine().tree().get(znode.path()).is_none()
         };
-        before.iter().take(COMPARED).filter(is_deleted).collect()
+        // A scene deletes znodes all the time, so it keeps only those that a fault has just cost.
+        let last = self.run.interventions().last();
+        let is_recent = last.is_some_and(|it| self.sim().now().since(it.time) < SHOWN_IN_SCENES);
+        let is_shown = |znode: &Znode<'_>| {
+            let owner = znode.stat().ephemeral_owner;
+            let has_expired = owner.0 != 0 && node.machine().session(owner).is_none();
+            self.scene().is_none() || is_recent && has_expired
+        };
+        before
+            .iter()
+            .take(COMPARED)
+            .filter(is_deleted)
+            .filter(is_shown)
+            .collect()
     }
 }
 

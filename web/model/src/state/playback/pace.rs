@@ -1,6 +1,7 @@
 //! The speed that follows the events: slow while there is something to see, quick while time only has to pass.
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
+use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{End, Packet, PacketBody};
 
@@ -20,6 +21,8 @@ const VALUES: i32 = -6;
 const CLIENTS: i32 = -8;
 /// The speed while the nodes do what the ZooKeeper stage does not show.
 const BACKSTAGE: i32 = -2;
+/// The speed while the application of a scene works.
+const APPLICATION: i32 = 0;
 /// The lowest speed that counts as fast, and the lowest load, per second of wall time.
 const FAST: i32 = -1;
 const BUSY: f64 = 6.0;
@@ -49,6 +52,7 @@ impl Model {
         };
         self.playback.speed = self.within_lesson(match busy {
             Some(speed) => speed,
+            None if self.scene().is_some() => APPLICATION,
             // The ZooKeeper stage shows the session's ring running out.
             None if self.awaits_session() && self.shows_tree() => NOTHING,
             None if self.awaits_session() => SESSION,
@@ -81,18 +85,25 @@ impl Model {
             .filter(|_| self.course.attempt.is_some());
         let skips_pre_votes = last.is_some_and(|one| is_old(one.time));
         let is_loaded = 0 < self.sliders.2;
+        // On the sandbox's short links, a message needs half the speed to be seen for as long.
+        let short = i32::from(self.run.lesson.is_none());
         let of_flight = |flight: &Packet| match &flight.cargo {
+            cargo @ PacketBody::Peer(_)
+                if is_heartbeat(cargo) && self.shows_heartbeats() && !self.awaits_session() =>
+            {
+                Some(TIMERS - short)
+            }
             cargo if is_heartbeat(cargo) => None,
             cargo if skips_pre_votes && shape::of(cargo).class.starts_with("vote pre") => None,
             PacketBody::Peer(_) if self.shows_tree() => Some(BACKSTAGE),
             PacketBody::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
                 // Only a lesson has the visitor follow each vote.
                 let haste = i32::from(self.course.lesson.is_none());
-                can_elect.then(|| VOTES + haste + self.lost_rounds())
+                can_elect.then(|| VOTES + haste - short + self.lost_rounds())
             }
             _ if is_loaded => Some(TIMERS),
             cargo if label::of(self, flight).is_some() => Some(match cargo {
-                PacketBody::Peer(_) => VALUES,
+                PacketBody::Peer(_) => VALUES - short,
                 PacketBody::Watch { .. } => CLIENTS - 1,
                 // A recipe makes many calls, and their replies matter least.
                 PacketBody::Reply { .. } if self.shows_tree() => CLIENTS + 1,
@@ -101,8 +112,15 @@ impl Model {
             _ if self.shows_tree() => None,
             _ => Some(CALLS),
         };
-        let flights = cluster.packets().filter(is_shown);
+        let flights = cluster
+            .packets()
+            .filter(is_shown)
+            .filter(|it| it.arrives != Time::NEVER);
         let seen = flights.filter_map(of_flight).min();
+        if self.scene().is_some() && can_elect && self.leader().is_none() {
+            // Slow enough to read the headline about the election.
+            return seen.min(Some(TIMERS + 1)).or(Some(TIMERS + 1));
+        }
         if self.shows_tree() || self.course.attempt.is_some() {
             // No election timers are in sight here, or they take minutes.
             return seen;
@@ -169,32 +187,61 @@ mod tests {
         assert!((8..=13).contains(&rounds), "{rounds} in ten seconds");
     }
 
+    struct Election {
+        ms: u64,
+        askers: Vec<NodeId>,
+        winner: Option<NodeId>,
+        is_tie: bool,
+    }
+
+    fn kill_leader(seed: u64, after_ms: u64) -> Election {
+        let mut model = Model::new(NODES, seed, Lang::En);
+        watch(&mut model, after_ms);
+        let known = model.run.journal().len();
+        model.update(Intervene::KillLeader);
+        let (mut ms, mut is_tie) = (0, false);
+        while model.leader().is_none() && ms < 60_000 {
+            watch(&mut model, FRAME_MS);
+            ms += FRAME_MS;
+            is_tie |= model.headline().text.contains("vote is split");
+        }
+        let roles = model
+            .run
+            .journal_from(known)
+            .iter()
+            .filter_map(|it| new_role(&it.what));
+        let askers = roles
+            .filter(|it| it.1 == Role::PreCandidate)
+            .map(|it| it.0)
+            .collect();
+        Election {
+            ms,
+            askers,
+            winner: model.leader(),
+            is_tie,
+        }
+    }
+
+    #[test]
+    fn a_visitors_first_kill_has_one_candidate_whenever_it_comes() {
+        for after_ms in (5_000..15_000).step_by(340) {
+            let Election { ms, askers, .. } = kill_leader(SEED, after_ms);
+            println!("{ms} ms");
+            assert!(
+                askers.len() == 1 && (5_000..=10_000).contains(&ms),
+                "{askers:?}"
+            );
+        }
+    }
+
     #[test]
     fn the_election_after_a_kill_can_be_followed() {
-        let (mut in_time, mut first_wins, mut alone, mut ties) = (0, 0, 0, 0);
-        for seed in 0..100 {
-            let mut model = Model::new(NODES, seed, Lang::En);
-            watch(&mut model, 25_000 + seed * FRAME_MS);
-            let known = model.run.journal().len();
-            model.update(Intervene::KillLeader);
-            let (mut ms, mut is_tie) = (0, false);
-            while model.leader().is_none() && ms < 60_000 {
-                watch(&mut model, FRAME_MS);
-                ms += FRAME_MS;
-                is_tie |= model.headline().text.contains("vote is split");
-            }
-            let roles = model
-                .run
-                .journal_from(known)
-                .iter()
-                .filter_map(|it| new_role(&it.what));
-            let askers = Vec::from_iter(roles.filter(|it| it.1 == Role::PreCandidate));
-            in_time += u32::from((5_000..=10_000).contains(&ms));
-            first_wins += u32::from(model.leader() == Some(askers[0].0));
-            alone += u32::from(askers.len() == 1);
-            ties += u32::from(is_tie);
-        }
+        let all = Vec::from_iter((0..200).map(|seed| kill_leader(seed, 25_000 + seed * FRAME_MS)));
+        let count = |is_so: fn(&&Election) -> bool| all.iter().filter(is_so).count();
+        let in_time = count(|it| (5_000..=10_000).contains(&it.ms));
+        let first_wins = count(|it| it.winner == Some(it.askers[0]));
+        let (alone, ties) = (count(|it| it.askers.len() == 1), count(|it| it.is_tie));
         println!("in time: {in_time}, first wins: {first_wins}, alone: {alone}, ties: {ties}");
-        assert!(in_time >= 80 && first_wins >= 80 && ties > 0);
+        assert!(in_time >= 160 && first_wins >= 180 && alone >= 150 && ties > 0);
     }
 }

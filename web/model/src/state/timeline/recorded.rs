@@ -163,7 +163,7 @@ pub(crate) const fn is_allowed(action: &Action) -> bool {
         Action::Timeline(timeline) => {
             matches!(timeline, Timeline::New { .. } | Timeline::Rehearse { .. })
         }
-        Action::Intervene(_) | Action::Client(_) | Action::Work(_) => false,
+        Action::Intervene(_) | Action::Client(_) | Action::Export(_) => false,
     }
 }
 

@@ -8,7 +8,9 @@ use std::rc::Rc;
 use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::playback::recording::Recording;
-use otterkeeper_sim::sim::{EventDetail, Sim, SimAction, SimEvent, SimSettings, TimedAction};
+use otterkeeper_sim::sim::{
+    ClientEvent, EventDetail, Sim, SimAction, SimEvent, SimSettings, TimedAction,
+};
 
 use super::message_trace::{INHERITED, MessageTrace, TRACES};
 use crate::clusters;
@@ -25,6 +27,8 @@ const OLD: u64 = 128;
 const RECENT: Span = Span::from_ms(600_000);
 /// The limit of events in the journal of a branch.
 const JOURNAL: usize = 20_000;
+/// How many of the clients' attachments outlast that limit.
+const ATTACHMENTS: usize = 64;
 /// The limit of lost messages that wait to be drawn.
 pub(crate) const LOST: usize = 64;
 
@@ -451,7 +455,21 @@ impl Run {
             branch.traces.drain(..TRACES / 4);
         }
         if branch.journal.len() > JOURNAL {
-            branch.journal.drain(..JOURNAL / 4);
+            // Only the journal knows whose session is whose once a client has been killed.
+            let oldest = branch.journal[..JOURNAL / 4].iter().rev();
+            let attached = oldest.filter(|it| {
+                matches!(
+                    it.what,
+                    EventDetail::Client {
+                        event: ClientEvent::Attached { .. },
+                        ..
+                    }
+                )
+            });
+            let mut kept = Vec::from_iter(attached.take(ATTACHMENTS).cloned());
+            kept.reverse();
+            kept.extend(branch.journal.drain(JOURNAL / 4..));
+            branch.journal = kept;
         }
         branch.end_event = branch.end_event.max(events);
         branch.end = branch.end.max(now);

@@ -130,7 +130,7 @@ fn every_screen_states_what_is_so_and_shows_it() {
         .filter_map(|it| it.split_once(": "))
         .collect();
     let mut findings = Findings::default();
-    for lesson in lessons().iter().filter(|lesson| !lesson.rule) {
+    for lesson in &lessons() {
         let (mut model, mut since) = (Model::new(3, 1, Lang::En), 0);
         model.teach(&lesson.name, 0);
         model.update(Travel::Speed(0));

@@ -346,7 +346,10 @@ impl<'a> Truth<'a> {
                 Tie::Snapped => owner.is_none(),
                 Tie::Watches | Tie::Rings => {
                     client(thread.client).is_some()
-                        && sim.watches(thread.client).any(|it| it.0 == thread.path)
+                        && (sim.watches(thread.client).any(|it| it.0 == thread.path)
+                            || sim
+                                .standings(thread.client)
+                                .any(|it| (it.0, it.1) == (RecipeKind::Reader, &thread.path)))
                 }
                 // The simulator keeps no notifications. The lessons' statements cover them.
                 Tie::Notified => continue,
