@@ -355,7 +355,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await quick(page, 6);
     await page.getByTestId("learn").click();
     const names = await page.locator('.choice[data-testid^="lesson-"]').evaluateAll((all) => all.map((one) => one.dataset.testid.replace("lesson-", "")));
-    assert.equal(names.length, 12);
+    assert.equal(names.length, 13);
     for (const name of names) {
       await page.getByTestId(`lesson-${name}`).click();
       await page.getByTestId("lesson-step").waitFor();

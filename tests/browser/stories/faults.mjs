@@ -46,7 +46,7 @@ export function faults({ settled }) {
     const said = async (text) => page.locator(".inspect").getByText(text, { exact: true }).first().waitFor();
     for (const [fault, shows] of [
       ["fault-lossy", "30 %"], ["fault-late", "60–180 ms"], ["fault-twice", "30 %"], ["fault-shuffled", "30 %"],
-      ["fault-clog", "holding messages"], ["fault-unclog", "up"], ["fault-usual", "5–15 ms"],
+      ["fault-clog", "holding messages"], ["fault-unclog", "up"], ["fault-usual", "3–9 ms"],
     ]) {
       await page.getByTestId(fault).click();
       await said(shows);

@@ -147,7 +147,7 @@ export function first({ open, home, browser }) {
       const page = await visit(`${home()}#/teach`, { locale: lang });
       const sheet = page.getByTestId("sheet");
       await sheet.waitFor();
-      assert.equal(await sheet.locator("section").count(), 12);
+      assert.equal(await sheet.locator("section").count(), 13);
       assert.match(await sheet.innerText(), /Raft 5\.1/);
       assert.doesNotMatch(await sheet.innerText(), /lesson-|teach-/, "every text exists");
       await page.goto(`${home()}#/print/votes`);

@@ -46,7 +46,7 @@ export function front({ open, home, browser }) {
     await filled.getByText("restart node").click();
     await says(page, "whole again");
     await page.getByTestId("hint-lesson").click();
-    await page.waitForSelector('[data-testid="lesson-step"][data-step="wait"]');
+    await page.waitForSelector('[data-testid="lesson-step"][data-step="one"]');
     await page.context().close();
   });
 

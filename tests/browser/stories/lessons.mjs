@@ -70,10 +70,10 @@ export function lessons({ open, home, browser }) {
   for (const device of [{ ...DESK, locale: "ko-KR" }, PHONE, ...SHORT]) {
     test(`all lessons are done by their button, in sight and without scrolling, at ${device.viewport.width} x ${device.viewport.height}`, async () => {
       const page = await visit("#/learn", { ...device, reducedMotion: "reduce" });
-      await page.getByTestId("lesson-roles").click();
+      await page.getByTestId("lesson-problem").click();
       // From 1/16 of real time to 64 times real time.
       for (let faster = 0; faster < 10; faster += 1) await press(page, "]");
-      for (let lesson = 1; lesson <= LESSONS; lesson += 1) {
+      for (let lesson = 0; lesson < LESSONS; lesson += 1) {
         await page.getByTestId("lesson-step").getByText(new RegExp(`^(Lesson ${lesson}|${lesson}강)$`)).waitFor({ state: "attached" });
         for (let presses = 0; ; presses += 1) {
           const here = `lesson ${lesson}: ${await place(page)}`;

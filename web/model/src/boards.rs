@@ -12,7 +12,7 @@
 //!
 //! `#+` defines a button: its name, for how long time runs after it in a challenge, and its script.
 //! With `$node`, `$link` or `$client`, the visitor also picks a target. `$count` numbers the values
-//! that are written. `#!` is the solution of a challenge, and `#-` a condition that is a dead end.
+//! that are written. `#!` is the solution of a challenge, and `#-` the conditions of a dead end.
 //! `look` chooses what is in sight: the `clients`, the `logs`, the logs with the first entries of
 //! `terms`, or the logs and all `links`.
 
@@ -49,7 +49,7 @@ pub struct Board {
     pub lesson: Lesson,
     pub buttons: Vec<Button>,
     pub solution: Vec<&'static str>,
-    /// Conditions, each of which puts the goal out of reach.
+    /// The states that put the goal out of reach, as conditions separated by semicolons.
     pub(crate) dead_ends: Vec<&'static str>,
 }
 
@@ -87,7 +87,7 @@ impl Board {
 
     /// Whether it is a challenge with a planted bug.
     pub fn is_rule(&self) -> bool {
-        self.key().starts_with("rule-")
+        matches!(self.key().split_once('-'), Some(("rule", _)))
     }
 
     /// The key of the visitor's best score. Browsers may still have finished steps at `rule-NAME`.

@@ -255,9 +255,11 @@ pub fn short(label: &str) -> String {
         return value.to_owned();
     }
     let words: Vec<&str> = label.split(' ').collect();
-    // A cell has room for the last part of a path only.
+    // A cell has no room for a long path, whose last part says the most.
     let name = |path: &str| match path.rsplit_once('/') {
-        Some((parent, name)) if !parent.is_empty() => crate::layout::tree::short(name, 1),
+        Some((parent, name)) if !parent.is_empty() && path.len() > 8 => {
+            crate::layout::tree::short(name, 1)
+        }
         _ => path.to_owned(),
     };
     match words[..] {

@@ -374,7 +374,9 @@ impl Model {
                 self.focus.menu = node;
             }
             Ui::ClientMenu(client) => {
-                self.update_client(Client::Select(client));
+                if self.scene().is_none() {
+                    self.update_client(Client::Select(client));
+                }
                 self.focus.set(None);
                 self.focus.client_menu = Some(client);
             }

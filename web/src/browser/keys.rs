@@ -157,10 +157,15 @@ fn travel(model: &Model, key: &str, shift: bool) -> Option<Travel> {
 
 /// Escape closes a menu, dialog or notice, or else clears the selection.
 fn escape(model: &Model) -> Option<Ui> {
+    let node = model.focus.menu.map(|id| format!("node-{id}"));
+    let card = model.focus.client_menu.map(|id| format!("card-{}", id.0));
     Some(match model {
         _ if model.ui.export_menu => Ui::ExportMenu(false),
         _ if model.ui.help => Ui::Help(false),
-        _ if model.focus.menu.is_some() || model.focus.client_menu.is_some() => Ui::Menu(None),
+        _ if let Some(anchor) = node.or(card) => {
+            focus_later(anchor);
+            Ui::Menu(None)
+        }
         _ if model.stage.scissors => Ui::ToggleScissors,
         _ if model.ui.notice.is_some() => Ui::CloseNotice,
         _ => Ui::Select(None),

@@ -96,6 +96,9 @@ export function games({ open, home, browser }) {
       await legible(page, name);
     };
     await page.getByTestId("guest-A").getByTestId("master").waitFor();
+    await page.getByTestId("guest-A").press("Enter");
+    await page.locator("#menu:focus").press("Escape");
+    await page.waitForSelector('[data-testid="guest-A"]:focus');
     await choose("guest-A", "isolate");
     await reads(page, "guest-A", "cut off");
     await page.getByTestId("guest-B").getByTestId("master").waitFor();

@@ -78,7 +78,7 @@ fn login(kdc: &Kdc, file: &Path, section: &str, principal: &str) -> Vec<String> 
     ]
 }
 
-/// Follows a section, and then the way back, at a site whose clients use TLS and log in with Kerberos.
+/// Follows a section and the way back, at a site whose clients use TLS and Kerberos.
 fn move_securely(section: &str, site: Site, credentials: &Credentials) {
     let kdc = Kdc::start();
     let jaas = |section, principal| {

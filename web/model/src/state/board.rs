@@ -85,6 +85,15 @@ impl Model {
         self.run.take_lost();
     }
 
+    /// Keeps a rewind out of a scene's setup, where an action would lose the application.
+    pub(super) fn skip_setup(&mut self) {
+        let setup = self
+            .scene()
+            .map_or(0, Board::setup_len)
+            .min(self.run.current().interventions.len());
+        while self.run.interventions().len() < setup && self.run.step() {}
+    }
+
     /// Whether the run has interventions beyond those that set its scene up.
     pub fn is_touched(&self) -> bool {
         self.run.interventions().len() > self.scene().map_or(0, Board::setup_len)
@@ -164,6 +173,11 @@ impl Model {
     fn is_possible(&self, line: &str) -> bool {
         let sim = self.sim();
         let is_frozen = |id: ClientId| sim.clients().find(|it| it.id == id).map(|it| it.paused);
+        let is_rule = self
+            .course
+            .attempt
+            .as_ref()
+            .is_some_and(|it| it.board.is_rule());
         self.meant(line)
             .iter()
             .any(|intervention| match *intervention {
@@ -184,6 +198,11 @@ impl Model {
                     sim.tokens(client).next().is_some()
                         && sim.clients().any(|it| it.id == client && it.attached)
                 }
+                // Two writes of one value could not be told apart in the picture of the damage.
+                SimAction::Client {
+                    request: Request::Write(_),
+                    ..
+                } if is_rule => sim.actions().all(|it| it.intervention != *intervention),
                 SimAction::KillClient(client)
                 | SimAction::Client { client, .. }
                 | SimAction::Recipe { client, .. } => is_frozen(client).is_some(),

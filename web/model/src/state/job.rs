@@ -1,4 +1,4 @@
-//! Exports that take longer than a frame, and are written in slices. A web worker would have to load
+//! Exports that take longer than a frame are written in slices. A web worker would have to load
 //! the whole module a second time, and to copy the run.
 
 use otterkeeper_sim::scenario::export::{Export, as_rust_test};

@@ -164,12 +164,12 @@ impl Model {
         if attempt.moves.is_empty() || attempt.turn.is_some() || attempt.is_solved() {
             return None;
         }
-        let mut dead_ends = conditions(attempt.board.dead_ends.iter().copied());
-        self.run
-            .journal()
-            .iter()
-            .for_each(|event| dead_ends.count(event));
-        if dead_ends.each(self.sim()).contains(&true) {
+        let is_reached = |line: &&str| {
+            let mut all = conditions(line.split(';'));
+            self.run.journal().iter().for_each(|event| all.count(event));
+            all.is_done(self.sim())
+        };
+        if attempt.board.dead_ends.iter().any(is_reached) {
             return Some(self.words.get("challenge-dead-end"));
         }
         let last = self.run.interventions().last()?;

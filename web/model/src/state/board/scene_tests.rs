@@ -179,3 +179,25 @@ fn undo_leaves_the_setup_of_a_scene_alone() {
         ["holds the lock", "waiting its turn", "waiting its turn"]
     );
 }
+
+#[test]
+fn an_action_after_a_full_rewind_keeps_the_application() {
+    for rewind in [Travel::Start, Travel::Scrub(Span(0)), Travel::ToEvent(1)] {
+        let model = &mut opened("lock");
+        model.update(rewind);
+        model.update(Intervene::Script("kill 2".into()));
+        model.update(Travel::Play(true));
+        tells(model, &["C got the lock"]);
+    }
+}
+
+#[test]
+fn the_console_shows_the_visitors_commands_and_not_the_applications() {
+    let model = &mut opened("queue");
+    model.update(Ui::ClientMenu(A));
+    model.update(Client::Command("ls /".into()));
+    model.seek(Span::from_ms(20_000));
+    let mut clients = Vec::from_iter(model.console_lines().iter().filter_map(|it| it.client));
+    clients.dedup();
+    assert_eq!(clients, [ClientId(4)]);
+}

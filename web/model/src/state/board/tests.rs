@@ -98,6 +98,9 @@ fn a_move_that_leads_nowhere_is_explained() {
     for (name, moves, words) in [
         ("crown", "rejoin-4.campaign-4", "leader"),
         ("crown", "isolate-1.rejoin-4.campaign-4", "log"),
+        ("no-log-check", "write", "dead end"),
+        ("own-fsync", "isolate-3.write", "dead end"),
+        ("forget-vote", "ask-1.ask-3", "dead end"),
         ("overwrite", "campaign-1.wait", "dead end"),
         ("two-holders", "freeze-a.store-b.wake-a", "dead end"),
     ] {
@@ -131,6 +134,7 @@ fn a_challenge_allows_only_its_own_moves() {
     assert_eq!(attempt(&model).moves, ["rejoin-4"]);
     model.update(Travel::Undo);
     assert_eq!(model.digest(), before);
+    assert!(!model.open_challenge("own-fsync", "write.write"));
     assert!(!model.open_challenge("crown", "rejoin-9"));
     assert!(!model.open_challenge("two-holders", "isolate-1.store-b.store-a"));
 }

@@ -43,12 +43,19 @@ impl Model {
                 .filter_map(|it| self.happening(it))
         };
         let setup = self.run.interventions().get(scene.setup_len() - 1)?.time;
-        let is_recent =
-            |it: &Happening| it.time >= setup && self.sim().now().since(it.time) < RECENT;
+        // A reconnection that comes with the news does not replace it later either.
+        let last = happenings().next()?;
+        let now = if last.key == "app-connected" {
+            last.time
+        } else {
+            self.sim().now()
+        };
+        let is_recent = |it: &Happening| it.time >= setup && now.since(it.time) < RECENT;
+        // Waking a client outdates the news that it was frozen.
         let notable = happenings()
-            .take_while(is_recent)
+            .take_while(|it| is_recent(it) && it.key != "app-woken")
             .find(|it| !ROUTINE.contains(&it.key));
-        let latest = notable.or_else(|| happenings().next())?;
+        let latest = notable.unwrap_or(last);
         let mut before = happenings().take_while(|it| latest.time.since(it.time) < RECENT);
         let say = |it: &Happening| {
             self.words.with(

@@ -8,7 +8,7 @@ use crate::state::observed::TAIL;
 use crate::state::observed::logs::KEPT_BRIEFLY;
 use crate::state::{Copies, Model};
 
-/// The full form has this many columns, and one more for each `FULL_COLUMN` pixels of a wide window.
+/// The full form has this many columns, and one more per `FULL_COLUMN` pixels of extra width.
 const COLUMNS: usize = 5;
 const FULL_COLUMN: usize = 110;
 /// A wider window than this gives the brief form more columns, in pixels.
@@ -154,7 +154,9 @@ impl Model {
                 rows.push(LogRow {
                     node,
                     cells,
-                    edge: indexes.rposition(|it| self.knows_committed(node, it)),
+                    edge: indexes.rposition(|it| {
+                        it <= self.log_ends(node).0 && self.knows_committed(node, it)
+                    }),
                     caption: caption.take(),
                 });
             }

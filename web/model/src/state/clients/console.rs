@@ -254,6 +254,8 @@ impl Model {
         let mut lines: Vec<Line> = Vec::new();
         let mut own = self.console.page_lines.iter().peekable();
         let events = self.sim().events();
+        // A scene's application would bury the visitor's own commands.
+        let is_scene = self.scene().is_some();
         for event in self.run.journal() {
             while let Some((_, line)) = own.next_if(|(after, _)| *after < event.number) {
                 lines.push(line.clone());
@@ -263,6 +265,7 @@ impl Model {
                 event: what,
             } = &event.what
                 && client.0 < WORKLOAD
+                && (!is_scene || self.console.client == Some(*client) || client.0 < SCRIPTED)
             {
                 let request_of = |tag| {
                     let mut calls = self.sim().history(*client);

@@ -106,6 +106,7 @@ impl Model {
     /// Changes the moment, and forgets all that belongs to the old one.
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
+        self.skip_setup();
         self.diagram.left_edge = None;
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
