@@ -11,6 +11,8 @@ import { until } from "./wait.mjs";
 const program = process.env.OTTERKEEPER_BIN;
 
 export const HEARTBEAT_MS = 40;
+/** A busy machine can stall a server for longer than the default timeout, and so cause an election. */
+const CALM_TIMERS = { OTTERKEEPER_ELECTION_MIN_MS: "1500", OTTERKEEPER_ELECTION_SPREAD_MS: "500" };
 
 /** Leases a block of 100 ports by listening on its first, as `tests/rig/ports.rs` does. */
 export async function lease(count) {
@@ -48,7 +50,7 @@ export async function cluster(settings = []) {
     // Not the usual time, so that a rehearsal shows that it takes this one over.
     const own = ["--heartbeat-ms", String(HEARTBEAT_MS), "--id", String(id), "--data", join(folder, String(id)), "--listen", address(id)];
     const others = ids.includes(id) ? peers : ["--join"];
-    const child = launch(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others, ...settings], { stderr: "ignore" });
+    const child = launch(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others, ...settings], { stderr: "ignore", env: CALM_TIMERS });
     running.set(id, child);
     const status = () => fetch(`http://${address(id)}/readyz`).then((answer) => answer.status, String);
     await until(status, (status) => (ids.includes(id) ? status === 200 : Number.isInteger(status)));
