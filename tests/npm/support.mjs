@@ -76,9 +76,9 @@ function proxy(target, link) {
 }
 
 const KAZOO = `
-import sys
+import os, sys
 from secured import kazoo
-client = kazoo(sys.argv[1])
+client = kazoo(sys.argv[1], sasl_options=None, auth_data=[("digest", os.environ["KAZOO_LOGIN"])])
 client.start()
 lock = client.Lock(sys.argv[2])
 with lock:
@@ -93,7 +93,7 @@ const KAZOO_ENV = {
   KAZOO_LOGIN: "beaver:dam",
 };
 
-/** Writes the settings file with which kazoo can use TLS and log in, and returns its path. */
+/** Writes the settings file with which kazoo can use TLS, and returns its path. */
 export async function secureSettings() {
   await run(tool("BIN"), ["certificate", "authority", "tls"]);
   await run(tool("BIN"), ["certificate", "issue", "tls", "server", "127.0.0.1"]);
@@ -103,8 +103,7 @@ export async function secureSettings() {
     `tls-cert = '${app}/tls/server.pem'
      tls-key = '${app}/tls/server-key.pem'
      tls-ca = '${KAZOO_ENV.KAZOO_AUTHORITY}'
-     allow-plain = ['clients']
-     sasl-user = ['${KAZOO_ENV.KAZOO_LOGIN}']`,
+     allow-plain = ['clients']`,
   );
   return file;
 }
