@@ -119,7 +119,13 @@ fn torment(members: usize, seconds: u64, seed: u64, decks: &mut [Deck]) {
     let machines = Arc::new(Machines::start(members, FREQUENT_SNAPSHOTS));
     let before = memory(&machines.cluster());
     let (begun, mut sums) = (Instant::now(), Sums::default());
-    while let left @ 1.. = seconds.saturating_sub(begun.elapsed().as_secs()) {
+    let had_work = |sums: &Sums| sums.replies > 1_000 && sums.events > 100 && sums.jobs > 0;
+    let left = |sums: &Sums| match seconds.saturating_sub(begun.elapsed().as_secs()) {
+        // A slow machine may need further rounds for the same amount of work.
+        0 if !had_work(sums) && sums.rounds < 3 => seconds,
+        left => left,
+    };
+    while let left @ 1.. = left(&sums) {
         let (length, history) = (left.min(ROUND), History::begin());
         let contenders = Mutex::new(Contenders::start(&machines.cluster(), &history));
         let notes = under_load(&machines, &history, seed + sums.rounds, || {
@@ -155,10 +161,7 @@ fn torment(members: usize, seconds: u64, seed: u64, decks: &mut [Deck]) {
         "* {installed} snapshots installed; memory of all members {before} kB, then {} kB",
         memory(&cluster)
     );
-    assert!(
-        sums.replies > 1_000 && sums.events > 100 && sums.jobs > 0,
-        "the clients had work"
-    );
+    assert!(had_work(&sums), "the clients had work");
     assert!(
         installed > 0 || sums.faults.len() == 1,
         "no member needed a snapshot"

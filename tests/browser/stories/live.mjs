@@ -111,6 +111,13 @@ export function live({ browser }) {
       await page.getByTestId("open:/listed").click();
       for (const path of paths) await page.getByTestId(`open:${path}`).click();
       const other = await visit(2);
+      // The list is read once, and a busy tab may still be registering its watches.
+      const listed = async (after) => {
+        const query = new URLSearchParams({ path: "/listed", ...(after && { after }) });
+        const { watches, next } = await (await servers.ask(2, `watches?${query}`)).json();
+        return watches.length + (next ? await listed(next) : 0);
+      };
+      await until(() => listed(), (count) => count === 101);
       await other.getByTestId("live-watches").click();
       const filter = other.getByTestId("live-filter");
       await filter.pressSequentially("/listed", { delay: 300 });
