@@ -159,6 +159,7 @@ impl Ensemble {
 
     /// The HTTP port of a member of Otterkeeper.
     pub(super) fn http(&self, at: usize) -> SocketAddr {
+        // `Member::new` gives it a numeric address, and nothing here changes that.
         self.members[at].http.parse().expect("it is on loopback")
     }
 

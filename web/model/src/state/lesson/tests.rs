@@ -68,7 +68,7 @@ fn every_lesson_can_be_done_by_its_button() {
                 let one = progress(model);
                 let is_between =
                     one.is_step_done() && one.screen + 1 == one.screens[one.step].len();
-                if 0 < speed && is_between && one.screen().has_task() {
+                if speed > 0 && is_between && one.screen().has_task() {
                     model.playback.playing = true;
                     (0..60).for_each(|_| model.frame(ms));
                     model.playback.playing = false;
