@@ -38,6 +38,7 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
             .is_out_of_moves()
             .then(|| words.get("challenge-over"))
     };
+    let (key, action) = sequel(attempt);
     let root = if model.ui.embedded { "#/embed" } else { "#" };
     let link = |id: &'static str, action: Action, is_off: bool| {
         html! { <button data-testid={id} disabled={is_off} onclick={handle.on(action)}>{ words.get(id) }</button> }
@@ -49,13 +50,15 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
                 { for verdict.map(|it| html! { <div class="score" data-testid="challenge-verdict">{ it }</div> }) }
                 <p data-testid="challenge-text">{ styled(model, &words.get(&format!("{}-{part}", board.key()))) }</p>
             </div>
-            { if attempt.takes_moves() { moves(handle, model, attempt, &choices) } else { onward(handle, model, attempt) } }
+            { if attempt.takes_moves() { moves(handle, model, attempt, &choices) } else { onward(handle, model, key, action) } }
             <div class="quiet-links">
                 { link("tool-undo", Travel::Undo.into(), count == 0) }
                 { link("challenge-again", Game::Challenge(board.name().into()).into(), count == 0) }
                 <button data-testid="challenge-hint" aria-pressed={attempt.shows_hint.to_string()} disabled={attempt.is_solved()} onclick={handle.on(Game::ToggleHint)}>{ words.get("challenge-hint") }</button>
                 <a data-testid="challenge-solution" href={format!("{root}/challenge/{}/{SOLUTION}", board.name())}>{ words.get("challenge-solution") }</a>
-                { link("challenge-list", Learn::List { rules: board.is_rule() }.into(), false) }
+                if key != "challenge-list" {
+                    { link("challenge-list", Learn::List { rules: board.is_rule() }.into(), false) }
+                }
             </div>
         </div>
     }
@@ -116,19 +119,22 @@ fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choi
     }
 }
 
-/// The button that follows an attempt.
-fn onward(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Html {
+/// The label and the action of the button that follows an attempt.
+fn sequel(attempt: &Attempt) -> (&'static str, Action) {
     let next = boards::challenges()
         .skip_while(|it| it.key() != attempt.board.key())
         .nth(1);
-    let (key, action): (_, Action) = match next {
+    match next {
         _ if attempt.is_solution || !attempt.is_solved() => (
             "challenge-try",
             Game::Challenge(attempt.board.name().into()).into(),
         ),
         Some(next) => ("challenge-next", Game::Challenge(next.name().into()).into()),
         None => ("challenge-list", Learn::List { rules: false }.into()),
-    };
+    }
+}
+
+fn onward(handle: &ModelHandle, model: &Model, key: &str, action: Action) -> Html {
     html! {
         <button class="cta" id={MAIN_BUTTON} data-testid="challenge-onward" onclick={handle.on(action)}>
             <span>{ model.words.get(key) }</span>{ icon(icon::NEXT) }
