@@ -121,8 +121,16 @@ export function live({ browser }) {
       await other.getByTestId("live-watches").click();
       const filter = other.getByTestId("live-filter");
       await filter.pressSequentially("/listed", { delay: 300 });
-      await filter.press("Enter");
       const rows = other.getByTestId("live-rows").locator("tbody tr");
+      await rows.nth(99).waitFor();
+      // While the reply is on its way, the old list must not be continued under the new filter.
+      let release;
+      const released = new Promise((resolve) => (release = resolve));
+      await other.route(/watches\?path=/, (route) => released.then(() => route.continue()));
+      await filter.press("Enter");
+      await other.getByTestId("live-next").waitFor({ state: "detached" });
+      assert.equal(await rows.count(), 0);
+      release();
       await rows.nth(99).waitFor();
       assert.equal(await rows.count(), 100);
       await other.getByTestId("live-next").click();

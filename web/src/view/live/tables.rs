@@ -24,7 +24,11 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     };
     let handle = props.handle.clone();
     let filter = Callback::from(move |text: String| {
-        live::change(&handle, |live| live.filter = text.trim().to_owned());
+        live::change(&handle, |live| {
+            live.filter = text.trim().to_owned();
+            // The old pages must not be continued under the new filter.
+            live.told.clear();
+        });
         live::look(&handle);
     });
     let heads = columns.map(|key| html! { <th {key} scope="col">{ words.get(key) }</th> });
