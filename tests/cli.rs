@@ -1,4 +1,5 @@
 //! The command line and the shell, against real servers.
+mod bench;
 
 mod dev;
 mod doctor;

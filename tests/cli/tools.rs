@@ -315,52 +315,6 @@ fn interruptions_are_passed_on() {
 }
 
 #[test]
-fn a_measurement_says_what_it_leaves() {
-    let line = Line::new();
-    let zk = line.zk();
-    let bench = [
-        "bench",
-        "--zk",
-        zk,
-        "--keys",
-        "10",
-        "--seconds",
-        "0.1",
-        "--warm-up",
-        "0.1",
-    ];
-    let output = Command::new(binary())
-        .args(bench)
-        .output()
-        .expect("it starts");
-    let complaint = String::from_utf8(output.stderr).expect("text");
-    assert!(
-        complaint.contains("10 znodes remain under /bench"),
-        "{complaint}"
-    );
-}
-
-#[test]
-fn a_measurement_reads_values_of_its_own_size() {
-    let line = Line::new();
-    for bytes in [10, 300] {
-        let output = Command::new(binary())
-            .args(["bench", "--zk", line.zk(), "--keys=3", "--reads=100"])
-            .args(["--seconds=0.05", "--warm-up=0"])
-            .arg(format!("--value-bytes={bytes}"))
-            .output()
-            .expect("it starts");
-        assert!(output.status.success(), "{output:?}");
-        let names = line.run(&["ls", "/bench"]);
-        assert_eq!(names.lines().count(), 3, "{names}");
-        for name in names.lines() {
-            let stat = line.run(&["stat", &format!("/bench/{name}")]);
-            assert!(stat.contains(&format!("dataLength = {bytes}\n")), "{stat}");
-        }
-    }
-}
-
-#[test]
 fn a_cluster_to_try_says_how_to_reach_it() {
     let (http, zk) = (free_address(), free_address());
     let mut dev = Command::new(binary());

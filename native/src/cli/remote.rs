@@ -87,9 +87,9 @@ pub(crate) struct Remote {
 
 /// Credentials of the client.
 #[derive(Clone)]
-struct Auth {
-    scheme: String,
-    proof: String,
+pub(crate) struct Auth {
+    pub(crate) scheme: String,
+    pub(crate) proof: String,
 }
 
 impl Remote {
@@ -222,7 +222,7 @@ impl Remote {
 }
 
 /// Parses `SCHEME:CREDENTIALS`.
-fn auth(text: &str) -> Result<Auth, String> {
+pub(crate) fn auth(text: &str) -> Result<Auth, String> {
     let (scheme, proof) = text
         .split_once(':')
         .ok_or("expected SCHEME:CREDENTIALS, such as digest:user:password")?;

@@ -10,38 +10,38 @@ mod floor;
 mod histogram;
 mod link;
 mod load;
+mod paths;
 #[cfg(feature = "tls")]
 mod reconnect;
+mod server;
+mod setup;
 mod sync_rate;
+#[cfg(feature = "tls")]
+mod tls;
 pub(crate) mod usage;
 mod wire;
 
-use core::net::SocketAddr;
 use core::ops::RangeInclusive;
 use core::time::Duration;
-use std::net::ToSocketAddrs;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use clap::builder::TypedValueParser;
 use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
 use self::floor::Floor;
-use self::link::Link;
-use self::load::Stage;
-use self::wire::{Keys, Session, Template};
+use self::load::{Churn, Stage};
+use self::paths::{Numbered, Paths};
+use self::server::Server;
+use self::wire::Template;
 use crate::cli::console::progress::styled_progress;
-
-/// Limit on the wait for a reply while the znodes are created.
-const SETUP_SILENCE: Duration = Duration::from_secs(10);
-/// Number of outstanding requests while the znodes are created.
-const SETUP_WINDOW: u32 = 100;
+use crate::cli::remote::{Auth, auth};
 
 /// Benchmark one or more servers of a cluster over the ZooKeeper protocol.
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args)]
 pub(crate) struct Args {
     /// ZooKeeper client addresses of the servers. Connections are distributed across them in this order.
     #[arg(
@@ -61,9 +61,13 @@ pub(crate) struct Args {
     /// Percentage of reads (getData). All other requests are writes (setData).
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = within(0..=100))]
     reads: u32,
-    /// Make a tenth of all requests creates, and another tenth deletes. --reads applies to the rest.
+    /// Create and delete znodes too. --reads applies to the other requests.
     #[arg(long, conflicts_with_all = ["floor", "failover"])]
     churn: bool,
+    /// With --churn: percentage of requests that are creates or deletes.
+    #[arg(long, value_name = "PERCENT", default_value_t = 20, requires = "churn")]
+    #[arg(value_parser = within(1..=100))]
+    churn_percent: u32,
     /// Send this many requests per second in total, whether or not earlier ones have been answered.
     #[arg(long, value_parser = within(1..=100_000_000), conflicts_with_all = ["window", "failover"])]
     rate: Option<u32>,
@@ -79,6 +83,20 @@ pub(crate) struct Args {
     /// Skip creating the znodes, because an earlier run with the same --keys has left them.
     #[arg(long, conflicts_with = "churn")]
     reuse: bool,
+    /// Use the existing znodes listed in this file, one path per line, in order and repeatedly.
+    /// Writes overwrite their data, so --reads must be given. --churn creates siblings of them.
+    #[arg(long, value_name = "FILE", requires = "reads")]
+    #[arg(conflicts_with_all = ["keys", "root", "reuse", "failover", "fsync_probe"])]
+    paths: Option<PathBuf>,
+    /// Credentials to authenticate with, such as digest:USER:PASSWORD. New znodes get an ACL that
+    /// allows only this user.
+    #[arg(long, value_name = "SCHEME:CREDENTIALS", value_parser = auth)]
+    #[arg(conflicts_with_all = ["floor", "fsync_probe"])]
+    auth: Option<Auth>,
+    /// Connect with TLS, verifying servers against the CA certificates in this PEM file.
+    #[cfg(feature = "tls")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["floor", "failover", "fsync_probe"])]
+    tls_ca: Option<PathBuf>,
     /// Write a different random value each time, so that snapshots cannot compress them.
     #[arg(long)]
     random_values: bool,
@@ -120,6 +138,7 @@ pub(crate) struct Args {
     /// authority that signed the servers' certificates.
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", conflicts_with_all = ["floor", "failover", "fsync_probe", "reads", "window", "churn", "rate"])]
+    #[arg(conflicts_with_all = ["paths", "auth", "tls_ca"])]
     tls_reconnect: Option<PathBuf>,
     /// Print the results as one line of JSON.
     #[arg(long)]
@@ -127,12 +146,31 @@ pub(crate) struct Args {
 }
 
 impl Args {
-    fn keys(&self) -> Keys<'_> {
-        Keys::new(&self.root, self.keys)
+    fn servers(&self) -> anyhow::Result<Vec<Server>> {
+        let server = |name: &String| {
+            let mut server = Server::resolve(name)?;
+            if let Some(auth) = &self.auth {
+                server.login = wire::login(&auth.scheme, &auth.proof);
+            }
+            #[cfg(feature = "tls")]
+            if let Some(authority) = &self.tls_ca {
+                server.tls = Some(tls::config(authority)?);
+            }
+            Ok(server)
+        };
+        self.servers.iter().map(server).collect()
+    }
+
+    fn keys(&self) -> Numbered {
+        Numbered::new(&self.root, self.keys)
+    }
+
+    fn create(&self, value: &[u8]) -> Template {
+        Template::create(value, self.auth.is_some())
     }
 
     fn write(&self, value: &[u8]) -> Template {
-        Template::set_data(self.keys(), value, self.random_values)
+        Template::set_data(value, self.random_values)
     }
 }
 
@@ -166,9 +204,14 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 fn measure_load(args: &Args) -> anyhow::Result<Value> {
     #[cfg(feature = "tls")]
     if let Some(authority) = &args.tls_reconnect {
-        return reconnect::run(&addresses(&args.servers)?, args.connections, authority);
+        return reconnect::run(&args.servers()?, args.connections, authority);
     }
     let value = value(args.value_bytes);
+    let paths = match &args.paths {
+        Some(file) => Paths::read(file)?,
+        None => Paths::Numbered(args.keys()),
+    };
+    let keys = paths.count();
     let floor = match &args.floor {
         Some(directory) => Some(Floor::start(directory, &value).with_context(|| {
             format!("cannot start servers with logs in {}", directory.display())
@@ -176,27 +219,24 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         None => None,
     };
     let servers = match &floor {
-        Some(floor) => vec![floor.address],
-        None => addresses(&args.servers)?,
+        Some(floor) => vec![Server::resolve(&floor.address.to_string())?],
+        None => args.servers()?,
     };
     if floor.is_none() {
-        set_up(args, &servers, &value)?;
+        setup::run(args, &servers, &value)?;
     }
     let plan = load::Plan {
         servers: &servers,
         connections: args.connections as usize,
         window: args.rate.map_or(args.window as usize, |_| 0),
         reads_percent: args.reads,
-        keys: args.keys,
-        read: Template::get_data(args.keys()),
+        read: Template::get_data(),
         write: args.write(&value),
-        churn: args.churn.then(|| {
-            let root = churn_root(args);
-            let keys = Keys::new(&root, args.connections);
-            [
-                Template::create_key(keys, &value),
-                Template::delete_key(keys),
-            ]
+        churn: args.churn.then(|| Churn {
+            percent: args.churn_percent,
+            create: args.create(&value),
+            delete: Template::delete(),
+            run: std::process::id(),
         }),
         interval: (args.rate).map(|rate| Duration::from_secs(args.connections.into()) / rate),
         warm_up: args.warm_up,
@@ -207,9 +247,9 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
     };
     let bar = styled_progress(Some(args.seconds.as_millis() as u64), "{bar:40} {msg}");
     let figures =
-        load::run(&plan, &mut |stage| show(&bar, &stage)).context("the benchmark failed")?;
+        load::run(&plan, paths, &mut |stage| show(&bar, &stage)).context("the benchmark failed")?;
     bar.finish_and_clear();
-    if floor.is_none() {
+    if floor.is_none() && args.paths.is_none() {
         eprintln!(
             "{}{} znodes remain under {}: delete them with `otterkeeper deleteall {}`",
             if args.churn { "more than " } else { "" },
@@ -218,15 +258,11 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
             args.root
         );
     }
-    Ok(report(args, &figures, servers.len(), floor.is_some()))
+    Ok(report(args, &figures, servers.len(), keys))
 }
 
-/// The parent of the znodes that come and go. It is new for each run, because a run can leave some behind.
-fn churn_root(args: &Args) -> String {
-    format!("{}/churn-{}", args.root, std::process::id())
-}
-
-fn report(args: &Args, figures: &load::Figures, servers: usize, is_floor: bool) -> Value {
+fn report(args: &Args, figures: &load::Figures, servers: usize, keys: u32) -> Value {
+    let is_floor = args.floor.is_some();
     let operations = figures.reads.len() + figures.writes.len();
     let per_100k = |seconds: f64| round(seconds * 100_000.0 / operations.max(1) as f64);
     let refused: Vec<_> = figures
@@ -241,7 +277,7 @@ fn report(args: &Args, figures: &load::Figures, servers: usize, is_floor: bool) 
         "window": args.window,
         "reads_percent": args.reads,
         "value_bytes": args.value_bytes,
-        "keys": args.keys,
+        "keys": keys,
         "seconds": round(figures.seconds),
         "operations": operations,
         "per_second": round(operations as f64 / figures.seconds),
@@ -264,13 +300,13 @@ fn report(args: &Args, figures: &load::Figures, servers: usize, is_floor: bool) 
 }
 
 fn measure_failover(args: &Args) -> anyhow::Result<Value> {
-    let servers = addresses(&args.servers)?;
+    let servers = args.servers()?;
     let value = value(args.value_bytes);
-    set_up(args, &servers, &value)?;
+    setup::run(args, &servers, &value)?;
     let plan = failover::Plan {
         servers: &servers,
         write: args.write(&value),
-        keys: args.keys,
+        keys: args.keys(),
         span: args.seconds,
         kill: args.kill_pid.map(|pid| (pid, args.after)),
     };
@@ -287,80 +323,6 @@ fn measure_failover(args: &Args) -> anyhow::Result<Value> {
         "lost_connections": figures.lost_connections,
         "lost_sessions": figures.lost_sessions,
     }))
-}
-
-/// Creates the root and all znodes, then waits until every server has them, so that no read fails.
-fn set_up(args: &Args, servers: &[SocketAddr], value: &[u8]) -> anyhow::Result<()> {
-    const NODE_EXISTS: i32 = -110;
-    if !args.root.starts_with('/') || args.root.ends_with('/') {
-        bail!(
-            "--root {} must start with a slash and must not end with one",
-            args.root
-        );
-    }
-    let refused = |path: &str, code: i32| match code {
-        0 | NODE_EXISTS => Ok(()),
-        _ => bail!("the server refused to write {path}: error {code}"),
-    };
-    let mut link = open(servers[0], &args.servers[0])?;
-    refused(
-        &args.root,
-        link.call(&Template::create(&args.root, b""), 0, 0)?,
-    )?;
-    if args.churn {
-        let root = churn_root(args);
-        refused(&root, link.call(&Template::create(&root, b""), 0, 0)?)?;
-    }
-    let write = args.write(value);
-    let missing = if args.reuse { 0 } else { args.keys };
-    for first in (0..missing).step_by(SETUP_WINDOW as usize) {
-        let keys = first..args.keys.min(first + SETUP_WINDOW);
-        for key in keys.clone() {
-            link.queue(&Template::create(&args.keys().path(key), value), 0, 0);
-        }
-        // An earlier run may have left values of another size.
-        let mut earlier = Vec::new();
-        for key in keys {
-            match link.answer()? {
-                NODE_EXISTS if 0 < args.reads => earlier.push(key),
-                code => refused(&args.keys().path(key), code)?,
-            }
-        }
-        earlier.iter().for_each(|&key| link.queue(&write, key, 0));
-        for key in earlier {
-            refused(&args.keys().path(key), link.answer()?)?;
-        }
-    }
-    link.close();
-    for (&server, name) in servers.iter().zip(&args.servers) {
-        let mut link = open(server, name)?;
-        let code = link.call(&Template::sync(&args.root), 0, 0)?;
-        link.close();
-        if code != 0 {
-            bail!("{name} did not catch up with its leader: error {code}");
-        }
-    }
-    Ok(())
-}
-
-fn open(server: SocketAddr, name: &str) -> anyhow::Result<Link> {
-    Link::open(server, Session::default(), SETUP_SILENCE).with_context(|| {
-        format!(
-            "cannot open a session at {name}: check that a server is listening there for ZooKeeper clients and has a leader, or specify one with --zk"
-        )
-    })
-}
-
-fn addresses(names: &[String]) -> anyhow::Result<Vec<SocketAddr>> {
-    let resolve = |name: &String| -> anyhow::Result<SocketAddr> {
-        let mut found = name
-            .to_socket_addrs()
-            .with_context(|| format!("{name} is not HOST:PORT"))?;
-        found
-            .next()
-            .with_context(|| format!("{name} does not resolve to an address"))
-    };
-    names.iter().map(resolve).collect()
 }
 
 /// Data that cannot be compressed, and is equal in every run.

@@ -1,7 +1,6 @@
 //! Measures the longest time without a successful write when a server fails. One client writes without pause.
 //! If it loses the connection or gets no reply in time, it resumes its session on the next server.
 
-use core::net::SocketAddr;
 use core::ops::Range;
 use core::time::Duration;
 use std::io;
@@ -12,6 +11,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::link::{self, Link};
+use super::paths::Numbered;
+use super::server::Server;
 use super::wire::{Session, Template};
 
 /// Limit on the wait for a reply.
@@ -22,9 +23,9 @@ const PAUSE: Duration = Duration::from_millis(5);
 const AFTERMATH: Duration = Duration::from_millis(50);
 
 pub(super) struct Plan<'a> {
-    pub(super) servers: &'a [SocketAddr],
+    pub(super) servers: &'a [Server],
     pub(super) write: Template,
-    pub(super) keys: u32,
+    pub(super) keys: Numbered,
     pub(super) span: Duration,
     /// Process to kill, and when.
     pub(super) kill: Option<(u32, Duration)>,
@@ -59,10 +60,10 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
         })
     });
     let mut written = Vec::new();
-    let mut count = 0_u32;
+    let (mut keys, mut count) = (plan.keys.clone(), 0_u32);
     while start.elapsed() < plan.span {
         let Some(open) = &mut link else {
-            match Link::open(plan.servers[server], session, SILENCE) {
+            match Link::open(&plan.servers[server], session, SILENCE) {
                 Ok(open) => {
                     session = open.session();
                     link = Some(open);
@@ -79,7 +80,7 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
             continue;
         };
         count = count.wrapping_add(1);
-        match open.call(&plan.write, count % plan.keys, u64::from(count)) {
+        match open.call(&plan.write, keys.path(count % keys.count), u64::from(count)) {
             Ok(0) => written.push(start.elapsed()),
             Ok(_) => figures.errors += 1,
             Err(_) => {
@@ -116,8 +117,8 @@ fn longest_gap(moments: &[Duration], period: Range<Duration>) -> Option<(Duratio
 }
 
 /// Selects a follower, because most clients are connected to one when the leader fails.
-fn first_server(servers: &[SocketAddr]) -> usize {
-    let is_follower = |&server: &SocketAddr| link::is_follower(server).unwrap_or(false);
+fn first_server(servers: &[Server]) -> usize {
+    let is_follower = |server: &Server| link::is_follower(server.address).unwrap_or(false);
     servers.iter().position(is_follower).unwrap_or(0)
 }
 

@@ -365,6 +365,8 @@ mod tests {
     use core::time::Duration;
 
     use super::super::load::{self, Plan};
+    use super::super::paths::{Numbered, Paths};
+    use super::super::server::Server;
     use super::super::wire::Template;
     use super::*;
 
@@ -374,13 +376,12 @@ mod tests {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let floor = Floor::start(folder.path(), &value).expect("three servers");
         let plan = Plan {
-            servers: &[floor.address],
+            servers: &[Server::resolve(&floor.address.to_string()).expect("an address")],
             connections: 5,
             window: 4,
             reads_percent: 50,
-            keys: 10,
-            read: Template::get_data(wire::Keys::new("/bench", 1)),
-            write: Template::set_data(wire::Keys::new("/bench", 1), &value, false),
+            read: Template::get_data(),
+            write: Template::set_data(&value, false),
             churn: None,
             interval: None,
             warm_up: Duration::ZERO,
@@ -389,7 +390,8 @@ mod tests {
             floor: Some(&floor),
             seed: 1,
         };
-        let figures = load::run(&plan, &mut |_| {}).expect("a load");
+        let paths = Paths::Numbered(Numbered::new("/bench", 10));
+        let figures = load::run(&plan, paths, &mut |_| {}).expect("a load");
         assert!(!figures.reads.is_empty() && !figures.writes.is_empty());
         assert!(figures.errors.is_empty() && figures.lost_connections == 0);
         assert!(0.0 < floor.cpu_seconds());

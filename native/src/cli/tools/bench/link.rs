@@ -6,6 +6,7 @@ use core::time::Duration;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
+use super::server::{Server, Stream};
 use super::wire::{self, Session, Template};
 
 /// Session timeout in milliseconds.
@@ -24,7 +25,7 @@ pub(super) fn is_follower(server: SocketAddr) -> io::Result<bool> {
 }
 
 pub(super) struct Link {
-    stream: TcpStream,
+    stream: Stream<TcpStream>,
     session: Session,
     /// Number of the next request.
     xid: i32,
@@ -36,14 +37,11 @@ pub(super) struct Link {
 
 impl Link {
     /// Opens a session, or resumes `session`. `silence` limits the wait for each reply.
-    pub(super) fn open(
-        server: SocketAddr,
-        session: Session,
-        silence: Duration,
-    ) -> io::Result<Self> {
-        let mut stream = TcpStream::connect_timeout(&server, silence)?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(silence))?;
+    pub(super) fn open(server: &Server, session: Session, silence: Duration) -> io::Result<Self> {
+        let socket = TcpStream::connect_timeout(&server.address, silence)?;
+        socket.set_nodelay(true)?;
+        socket.set_read_timeout(Some(silence))?;
+        let mut stream = server.stream(socket)?;
         stream.write_all(&wire::connect(&session, SESSION_MS))?;
         let (xid, expected) = (1, 1);
         let mut link = Self {
@@ -62,6 +60,12 @@ impl Link {
             ));
         };
         link.session = session;
+        if !server.login.is_empty() {
+            link.stream.write_all(&server.login)?;
+            if wire::reply(&link.frame()?)? != (wire::AUTH_XID, 0) {
+                return Err(io::Error::other("the server rejected --auth"));
+            }
+        }
         Ok(link)
     }
 
@@ -70,14 +74,14 @@ impl Link {
     }
 
     /// Sends a request and returns the error code of its reply, or 0.
-    pub(super) fn call(&mut self, request: &Template, key: u32, count: u64) -> io::Result<i32> {
-        self.queue(request, key, count);
+    pub(super) fn call(&mut self, request: &Template, path: &[u8], count: u64) -> io::Result<i32> {
+        self.queue(request, path, count);
         self.answer()
     }
 
     /// Queues a request, which the next `answer` sends.
-    pub(super) fn queue(&mut self, request: &Template, key: u32, count: u64) {
-        request.put(self.xid, key, count, &mut self.output);
+    pub(super) fn queue(&mut self, request: &Template, path: &[u8], count: u64) {
+        request.put(self.xid, path, count, &mut self.output);
         self.xid = self.xid.wrapping_add(1);
     }
 
@@ -98,10 +102,11 @@ impl Link {
 
     /// Closes the session. An error does not matter, because the session expires anyway.
     pub(super) fn close(mut self) {
-        let _gone_anyway = self.call(&Template::close(), 0, 0);
+        let _gone_anyway = self.call(&Template::close(), b"", 0);
     }
 
     fn frame(&mut self) -> io::Result<Vec<u8>> {
+        self.stream.flush()?;
         loop {
             if let Some((body, length)) = wire::frame(&self.input)? {
                 let body = body.to_vec();

@@ -1,7 +1,6 @@
 //! The load generator: many connections on one thread, with readiness events from mio. Reading the clock once
 //! for each batch of replies keeps its own CPU time far below that of the fastest server.
 
-use core::net::SocketAddr;
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read, Write};
@@ -12,6 +11,8 @@ use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Registry, Token};
 
 use super::floor::Floor;
+use super::paths::Paths;
+use super::server::{Server, Stream};
 use super::wire::{self, Session, Template};
 use super::{histogram, usage};
 
@@ -29,17 +30,15 @@ const OFFER_EVERY: Duration = Duration::from_millis(1);
 const REPORT_EVERY: Duration = Duration::from_millis(100);
 
 pub(super) struct Plan<'a> {
-    pub(super) servers: &'a [SocketAddr],
+    pub(super) servers: &'a [Server],
     pub(super) connections: usize,
     /// Number of outstanding requests on each connection.
     pub(super) window: usize,
     /// Percentage of reads.
     pub(super) reads_percent: u32,
-    pub(super) keys: u32,
     pub(super) read: Template,
     pub(super) write: Template,
-    /// A create and a delete, which each connection sends in turn for a fifth of its requests.
-    pub(super) churn: Option<[Template; 2]>,
+    pub(super) churn: Option<Churn>,
     /// In an open loop, the time between two requests of one connection.
     pub(super) interval: Option<Duration>,
     pub(super) warm_up: Duration,
@@ -49,6 +48,15 @@ pub(super) struct Plan<'a> {
     /// The servers, if they are threads of this process.
     pub(super) floor: Option<&'a Floor>,
     pub(super) seed: u64,
+}
+
+/// Each connection creates and deletes a znode in turn, with this percentage of its requests.
+pub(super) struct Churn {
+    pub(super) percent: u32,
+    pub(super) create: Template,
+    pub(super) delete: Template,
+    /// Tells this run's znodes from those of others.
+    pub(super) run: u32,
 }
 
 pub(super) struct Figures {
@@ -71,8 +79,12 @@ pub(super) enum Stage {
     Measuring { elapsed: Duration, operations: u64 },
 }
 
-pub(super) fn run(plan: &Plan<'_>, progress: &mut dyn FnMut(Stage)) -> io::Result<Figures> {
-    Load::new(plan)?.run(progress)
+pub(super) fn run(
+    plan: &Plan<'_>,
+    paths: Paths,
+    progress: &mut dyn FnMut(Stage),
+) -> io::Result<Figures> {
+    Load::new(plan, paths)?.run(progress)
 }
 
 struct Load<'a> {
@@ -86,6 +98,7 @@ struct Load<'a> {
 /// State that all connections share.
 struct Shared<'a> {
     plan: &'a Plan<'a>,
+    paths: Paths,
     reads: Histogram<u64>,
     writes: Histogram<u64>,
     errors: BTreeMap<i32, u64>,
@@ -97,12 +110,13 @@ struct Shared<'a> {
 }
 
 impl<'a> Load<'a> {
-    fn new(plan: &'a Plan<'a>) -> io::Result<Self> {
+    fn new(plan: &'a Plan<'a>, paths: Paths) -> io::Result<Self> {
         let poll = Poll::new()?;
-        let open = |at| Conn::open(at, plan.servers[at % plan.servers.len()], poll.registry());
+        let open = |at| Conn::open(at, &plan.servers[at % plan.servers.len()], poll.registry());
         let conns = (0..plan.connections).map(open).collect::<io::Result<_>>()?;
         let shared = Shared {
             plan,
+            paths,
             reads: histogram::latencies(),
             writes: histogram::latencies(),
             errors: BTreeMap::new(),
@@ -196,7 +210,7 @@ impl<'a> Load<'a> {
             if conn.reopen_at.is_some_and(|due| due <= Instant::now()) && self.shared.refill {
                 // Use the next server, as clients do.
                 conn.hops += 1;
-                let server = self.plan.servers[(at + conn.hops) % self.plan.servers.len()];
+                let server = &self.plan.servers[(at + conn.hops) % self.plan.servers.len()];
                 *conn = Conn {
                     hops: conn.hops,
                     ..Conn::open(at, server, self.poll.registry())?
@@ -215,7 +229,10 @@ impl<'a> Load<'a> {
         }
         let close = Template::close();
         for conn in self.conns.iter_mut().filter(|conn| conn.is_open()) {
-            conn.request(&close, 0, false, Instant::now(), &mut self.shared);
+            if let Some(path) = conn.created.take() {
+                conn.request(&Template::delete(), &path, 0, Instant::now());
+            }
+            conn.request(&close, b"", 0, Instant::now());
             conn.proceed(&mut self.shared);
         }
         while !self.conns.iter().all(Conn::is_idle) && Instant::now() < limit {
@@ -262,7 +279,9 @@ impl Shared<'_> {
 }
 
 struct Conn {
-    stream: TcpStream,
+    number: usize,
+    stream: Stream<TcpStream>,
+    login: Vec<u8>,
     state: State,
     input: Vec<u8>,
     /// Number of valid bytes in `input`.
@@ -277,8 +296,8 @@ struct Conn {
     reopen_at: Option<Instant>,
     /// Number of changes to another server.
     hops: usize,
-    /// The key that this connection creates and deletes, and whether it exists.
-    own: (u32, bool),
+    /// The znode that this connection has created, and will delete next.
+    created: Option<Vec<u8>>,
     /// When the next request is due in an open loop.
     due: Instant,
 }
@@ -298,15 +317,17 @@ struct Outstanding {
 }
 
 impl Conn {
-    fn open(at: usize, server: SocketAddr, registry: &Registry) -> io::Result<Self> {
-        let mut stream = TcpStream::connect(server)?;
+    fn open(at: usize, server: &Server, registry: &Registry) -> io::Result<Self> {
+        let mut stream = TcpStream::connect(server.address)?;
         registry.register(
             &mut stream,
             Token(at),
             Interest::READABLE | Interest::WRITABLE,
         )?;
         Ok(Self {
-            stream,
+            number: at,
+            stream: server.stream(stream)?,
+            login: server.login.clone(),
             state: State::Connecting,
             input: vec![0; READ_BYTES],
             filled: 0,
@@ -316,7 +337,7 @@ impl Conn {
             xid: 1,
             reopen_at: None,
             hops: 0,
-            own: (at as u32, false),
+            created: None,
             due: Instant::now(),
         })
     }
@@ -345,19 +366,22 @@ impl Conn {
 
     fn attempt(&mut self, shared: &mut Shared<'_>) -> io::Result<()> {
         if self.state == State::Connecting {
-            match self.stream.peer_addr() {
+            match self.stream.socket.peer_addr() {
                 Ok(_) => {}
                 Err(error) if error.kind() == io::ErrorKind::NotConnected => {
-                    return self.stream.take_error()?.map_or(Ok(()), Err);
+                    return self.stream.socket.take_error()?.map_or(Ok(()), Err);
                 }
                 Err(error) => return Err(error),
             }
-            self.stream.set_nodelay(true)?;
+            self.stream.socket.set_nodelay(true)?;
             self.output = wire::connect(&Session::default(), super::link::SESSION_MS);
             self.state = State::Handshake;
         }
         self.receive(shared)?;
-        self.send()
+        match self.send() {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(()),
+            result => result,
+        }
     }
 
     fn receive(&mut self, shared: &mut Shared<'_>) -> io::Result<()> {
@@ -375,7 +399,7 @@ impl Conn {
             self.filled += count;
             self.take_frames(shared)?;
             // A read that does not fill the buffer has emptied the socket. New data causes a new event.
-            if count < room {
+            if count < room && self.stream.is_plain() {
                 return Ok(());
             }
         }
@@ -391,11 +415,13 @@ impl Conn {
                 }
                 self.state = State::Open;
                 self.due = now;
+                self.output.extend(&self.login);
                 for _ in 0..shared.plan.window {
                     self.request_any(now, shared);
                 }
-            } else {
-                let (xid, error) = wire::reply(body)?;
+            } else if let (xid, error) = wire::reply(body)?
+                && (xid, error) != (wire::AUTH_XID, 0)
+            {
                 let request = self
                     .outstanding
                     .pop_front()
@@ -434,44 +460,41 @@ impl Conn {
     /// Queues a random request.
     fn request_any(&mut self, now: Instant, shared: &mut Shared<'_>) {
         let plan = shared.plan;
-        if let Some(churn) = plan.churn.as_ref().filter(|_| shared.below(5) == 0) {
-            let (key, exists) = self.own;
-            self.own.1 = !exists;
-            return self.request(&churn[usize::from(exists)], key, false, now, shared);
+        if let Some(churn) = &plan.churn
+            && shared.below(100) < churn.percent
+        {
+            if let Some(path) = self.created.take() {
+                self.request(&churn.delete, &path, 0, now);
+            } else {
+                let path = shared.paths.temporary(churn.run, self.number);
+                self.request(&churn.create, &path, 0, now);
+                self.created = Some(path);
+            }
+            return;
         }
         let is_read = shared.below(100) < plan.reads_percent;
         let request = if is_read { &plan.read } else { &plan.write };
-        self.request(request, shared.below(plan.keys), is_read, now, shared);
+        let random = shared.below(shared.paths.count());
+        shared.count += 1;
+        self.request(request, shared.paths.next(random), shared.count, now);
     }
 
-    fn request(
-        &mut self,
-        request: &Template,
-        key: u32,
-        is_read: bool,
-        now: Instant,
-        shared: &mut Shared<'_>,
-    ) {
-        shared.count += 1;
-        request.put(self.xid, key, shared.count, &mut self.output);
+    fn request(&mut self, request: &Template, path: &[u8], count: u64, now: Instant) {
+        request.put(self.xid, path, count, &mut self.output);
         self.outstanding.push_back(Outstanding {
             xid: self.xid,
             sent: now,
-            is_read,
+            is_read: request.is_read(),
         });
         self.xid = self.xid.wrapping_add(1);
     }
 
     fn send(&mut self) -> io::Result<()> {
         while self.sent < self.output.len() {
-            match self.stream.write(&self.output[self.sent..]) {
-                Ok(count) => self.sent += count,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
-                Err(error) => return Err(error),
-            }
+            self.sent += self.stream.write(&self.output[self.sent..])?;
         }
         self.output.clear();
         self.sent = 0;
-        Ok(())
+        self.stream.flush()
     }
 }

@@ -4,13 +4,9 @@ use core::net::SocketAddr;
 use core::time::Duration;
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Context;
-use otterkeeper_client::pem;
-use rustls::ClientConfig;
-use rustls::client::Resumption;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -20,8 +16,9 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::link::SESSION_MS;
+use super::server::Server;
 use super::wire::{self, Session};
-use super::{histogram, percentiles, round};
+use super::{histogram, percentiles, round, tls};
 
 /// The time for one attempt, as ZooKeeper's client has with three servers.
 const ATTEMPT_LIMIT: Duration = Duration::from_millis(SESSION_MS as u64 / 3);
@@ -36,20 +33,12 @@ struct Client {
 }
 
 /// Opens the sessions, which also warms the servers up, and then measures.
-pub(super) fn run(servers: &[SocketAddr], count: u32, authority: &Path) -> anyhow::Result<Value> {
-    let trusted = pem::authorities(&pem::read(authority)?, authority)?;
-    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let mut config = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(trusted)
-        .with_no_client_auth();
-    // Real clients are processes of their own, and would not share tickets.
-    config.resumption = Resumption::disabled();
-    let connector = TlsConnector::from(Arc::new(config));
+pub(super) fn run(servers: &[Server], count: u32, authority: &Path) -> anyhow::Result<Value> {
+    let connector = TlsConnector::from(tls::config(authority)?);
     let runtime = tokio::runtime::LocalRuntime::new()?;
     runtime.block_on(async {
         let fresh = servers.iter().cycle().take(count as usize);
-        let fresh = fresh.map(|server| (*server, Session::default()));
+        let fresh = fresh.map(|server| (server.address, Session::default()));
         let opened = connect_all(&connector, fresh.collect()).await?;
         let lose = |(client, _): (Client, Duration)| {
             // A reset leaves no port waiting. An error means that the connection is gone anyway.

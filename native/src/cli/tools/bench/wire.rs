@@ -1,5 +1,5 @@
 //! The part of ZooKeeper's protocol that the load generator needs, from the client's side, and from that of the floor
-//! servers. Requests are templates in which only number, key and counter change, so that creating one costs a copy.
+//! servers. Requests are templates in which only number, path and value change, so that creating one costs a copy.
 
 use core::ops::Range;
 use std::io;
@@ -11,12 +11,13 @@ const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
 const SYNC: i32 = 9;
 const CLOSE: i32 = -11;
+const AUTH: i32 = 100;
+
+/// The xid of a login and of its reply.
+pub(super) const AUTH_XID: i32 = -4;
 
 /// Limit on the size of a reply in bytes.
 const LIMIT_BYTES: usize = 16 << 20;
-
-/// The fewest digits of a key in its path.
-const KEY_DIGITS: usize = 6;
 
 /// The request that opens or resumes a session.
 pub(super) fn connect(session: &Session, timeout_ms: u32) -> Vec<u8> {
@@ -27,6 +28,14 @@ pub(super) fn connect(session: &Session, timeout_ms: u32) -> Vec<u8> {
     out.extend(session.id.to_be_bytes());
     put_bytes(&mut out, &session.password);
     out.push(0);
+    sealed(out)
+}
+
+/// The request that adds an identity to a connection.
+pub(super) fn login(scheme: &str, proof: &str) -> Vec<u8> {
+    let mut out = [0, AUTH_XID, AUTH, 0].map(i32::to_be_bytes).concat();
+    put_bytes(&mut out, scheme.as_bytes());
+    put_bytes(&mut out, proof.as_bytes());
     sealed(out)
 }
 
@@ -69,110 +78,97 @@ pub(super) fn reply(body: &[u8]) -> io::Result<(i32, i32)> {
     }
 }
 
-/// An encoded request whose number, key and value can be changed in place.
-#[derive(Clone)]
+/// An encoded request without its number and path.
 pub(super) struct Template {
-    bytes: Vec<u8>,
-    key_at: Range<usize>,
-    /// The bytes of the value that change with each request.
+    operation: i32,
+    after_path: Vec<u8>,
+    /// The bytes of `after_path` that change with each request.
     value_at: Range<usize>,
 }
 
 impl Template {
-    /// A request in which only the number changes.
-    fn new(out: Vec<u8>) -> Self {
+    const fn new(operation: i32, after_path: Vec<u8>) -> Self {
         Self {
-            bytes: sealed(out),
-            key_at: 0..0,
+            operation,
+            after_path,
             value_at: 0..0,
         }
     }
 
-    /// Creates a persistent znode with an open ACL.
-    pub(super) fn create(path: &str, value: &[u8]) -> Self {
-        let mut out = header(CREATE);
-        put_bytes(&mut out, path.as_bytes());
+    /// Creates a persistent znode. Only its creator has access to one that `is_private`.
+    pub(super) fn create(value: &[u8], is_private: bool) -> Self {
+        let (scheme, id) = if is_private {
+            ("auth", "")
+        } else {
+            ("world", "anyone")
+        };
+        let mut out = Vec::new();
         put_bytes(&mut out, value);
         out.extend(1_i32.to_be_bytes());
         out.extend(31_i32.to_be_bytes());
-        put_bytes(&mut out, b"world");
-        put_bytes(&mut out, b"anyone");
+        put_bytes(&mut out, scheme.as_bytes());
+        put_bytes(&mut out, id.as_bytes());
         out.extend(0_i32.to_be_bytes());
-        Self::new(out)
+        Self::new(CREATE, out)
     }
 
-    /// Creates a key.
-    pub(super) fn create_key(keys: Keys<'_>, value: &[u8]) -> Self {
-        Self::create(&keys.path(0), value).keyed(keys)
+    /// Deletes a znode in any version.
+    pub(super) fn delete() -> Self {
+        Self::new(DELETE, (-1_i32).to_be_bytes().into())
     }
 
-    /// Deletes a key in any version.
-    pub(super) fn delete_key(keys: Keys<'_>) -> Self {
-        let mut out = header(DELETE);
-        put_bytes(&mut out, keys.path(0).as_bytes());
-        out.extend((-1_i32).to_be_bytes());
-        Self::new(out).keyed(keys)
-    }
-
-    /// Marks the key in a request that begins with its path.
-    fn keyed(self, keys: Keys<'_>) -> Self {
-        let path_at = header(0).len() + 4;
-        let key_at = path_at + keys.root.len() + 1..path_at + keys.path(0).len();
-        Self { key_at, ..self }
-    }
-
-    /// Overwrites a key in any version. The first 8 bytes of the value hold a counter, and the rest
-    /// changes only if it `is_random`.
-    pub(super) fn set_data(keys: Keys<'_>, value: &[u8], is_random: bool) -> Self {
-        let mut out = header(SET_DATA);
-        put_bytes(&mut out, keys.path(0).as_bytes());
+    /// Overwrites a znode in any version. The first 8 bytes of the value hold a counter, and the
+    /// rest changes only if it `is_random`.
+    pub(super) fn set_data(value: &[u8], is_random: bool) -> Self {
+        let mut out = Vec::new();
         put_bytes(&mut out, value);
-        let start = out.len() - value.len();
-        let value_at = start..if is_random {
-            out.len()
-        } else {
-            out.len().min(start + 8)
-        };
         out.extend((-1_i32).to_be_bytes());
+        let changing = if is_random {
+            value.len()
+        } else {
+            value.len().min(8)
+        };
         Self {
-            value_at,
-            ..Self::new(out).keyed(keys)
+            value_at: 4..4 + changing,
+            ..Self::new(SET_DATA, out)
         }
     }
 
-    /// Reads a key without registering a watch.
-    pub(super) fn get_data(keys: Keys<'_>) -> Self {
-        let mut out = header(GET_DATA);
-        put_bytes(&mut out, keys.path(0).as_bytes());
-        out.push(0);
-        Self::new(out).keyed(keys)
+    /// Reads a znode without registering a watch.
+    pub(super) fn get_data() -> Self {
+        Self::new(GET_DATA, vec![0])
     }
 
     /// Makes a server catch up with the leader.
-    pub(super) fn sync(path: &str) -> Self {
-        let mut out = header(SYNC);
-        put_bytes(&mut out, path.as_bytes());
-        Self::new(out)
+    pub(super) const fn sync() -> Self {
+        Self::new(SYNC, Vec::new())
     }
 
-    /// Closes the session.
-    pub(super) fn close() -> Self {
-        Self::new(header(CLOSE))
+    /// Closes the session. This request has no path.
+    pub(super) const fn close() -> Self {
+        Self::new(CLOSE, Vec::new())
+    }
+
+    pub(super) const fn is_read(&self) -> bool {
+        self.operation == GET_DATA
     }
 
     /// Appends the request to `out`.
-    pub(super) fn put(&self, xid: i32, key: u32, count: u64, out: &mut Vec<u8>) {
+    pub(super) fn put(&self, xid: i32, path: &[u8], count: u64, out: &mut Vec<u8>) {
         let start = out.len();
-        out.extend_from_slice(&self.bytes);
-        let bytes = &mut out[start..];
-        bytes[4..8].copy_from_slice(&xid.to_be_bytes());
-        let mut rest = key;
-        for digit in bytes[self.key_at.clone()].iter_mut().rev() {
-            *digit = b'0' + (rest % 10) as u8;
-            rest /= 10;
+        out.extend_from_slice(
+            [0, xid, self.operation]
+                .map(i32::to_be_bytes)
+                .as_flattened(),
+        );
+        if self.operation != CLOSE {
+            put_bytes(out, path);
         }
+        let after_path = out.len();
+        out.extend_from_slice(&self.after_path);
+        seal(&mut out[start..]);
         let mut next = count;
-        for word in bytes[self.value_at.clone()].chunks_exact_mut(8) {
+        for word in out[after_path..][self.value_at.clone()].chunks_exact_mut(8) {
             word.copy_from_slice(&next.to_be_bytes());
             next = (next ^ next >> 29).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         }
@@ -223,34 +219,7 @@ pub(super) fn answer(asked: &Asked, value: &[u8], out: &mut Vec<u8>) {
     if asked.operation != CLOSE {
         out.extend(STAT);
     }
-    let length = (out.len() - start - 4) as u32;
-    out[start..start + 4].copy_from_slice(&length.to_be_bytes());
-}
-
-/// The numbered children of a znode.
-#[derive(Clone, Copy)]
-pub(super) struct Keys<'a> {
-    root: &'a str,
-    digits: usize,
-}
-
-impl<'a> Keys<'a> {
-    pub(super) fn new(root: &'a str, count: u32) -> Self {
-        Self {
-            root,
-            digits: KEY_DIGITS.max((count - 1).to_string().len()),
-        }
-    }
-
-    pub(super) fn path(self, key: u32) -> String {
-        format!("{}/{key:0width$}", self.root, width = self.digits)
-    }
-}
-
-fn header(operation: i32) -> Vec<u8> {
-    let mut out = vec![0; 8];
-    out.extend(operation.to_be_bytes());
-    out
+    seal(&mut out[start..]);
 }
 
 fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
@@ -259,10 +228,14 @@ fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 /// Fills in the length at the start of the frame.
-fn sealed(mut out: Vec<u8>) -> Vec<u8> {
-    let length = (out.len() - 4) as u32;
-    out[..4].copy_from_slice(&length.to_be_bytes());
-    out
+fn seal(frame: &mut [u8]) {
+    let length = (frame.len() - 4) as u32;
+    frame[..4].copy_from_slice(&length.to_be_bytes());
+}
+
+fn sealed(mut frame: Vec<u8>) -> Vec<u8> {
+    seal(&mut frame);
+    frame
 }
 
 fn int(bytes: &[u8], at: usize) -> Option<i32> {
@@ -280,7 +253,7 @@ mod tests {
     #[test]
     fn a_create_has_the_bytes_of_the_protocol() {
         let mut out = Vec::new();
-        Template::create("/a", b"hi").put(1, 0, 0, &mut out);
+        Template::create(b"hi", false).put(1, b"/a", 0, &mut out);
         let hex: String = out.iter().map(|byte| format!("{byte:02x}")).collect();
         let body = "0000000100000001000000022f6100000002686900000001\
                     0000001f00000005776f726c6400000006616e796f6e6500000000";
@@ -288,9 +261,9 @@ mod tests {
     }
 
     #[test]
-    fn key_and_counter_are_changed_in_place() {
+    fn a_write_has_its_path_and_counter() {
         let mut out = Vec::new();
-        Template::set_data(Keys::new("/bench", 50), &[7; 10], false).put(3, 42, 5, &mut out);
+        Template::set_data(&[7; 10], false).put(3, b"/bench/000042", 5, &mut out);
         let (body, length) = frame(&out).expect("a frame").expect("a whole one");
         assert_eq!(length, out.len());
         assert_eq!(&body[12..25], b"/bench/000042");

@@ -1,0 +1,92 @@
+//! Prepares the znodes of a load.
+
+use core::time::Duration;
+
+use anyhow::{Context, bail};
+
+use super::Args;
+use super::link::Link;
+use super::server::Server;
+use super::wire::{Session, Template};
+
+/// The longest wait for a reply.
+const SILENCE: Duration = Duration::from_secs(10);
+/// The number of outstanding requests.
+const WINDOW: u32 = 100;
+const NODE_EXISTS: i32 = -110;
+
+/// Creates the znodes, then waits until every server has them, so that no read fails.
+pub(super) fn run(args: &Args, servers: &[Server], value: &[u8]) -> anyhow::Result<()> {
+    if args.paths.is_none() {
+        create(args, &servers[0], value)?;
+    }
+    for server in servers {
+        let mut link = open(server)?;
+        let code = link.call(&Template::sync(), b"/", 0)?;
+        link.close();
+        if code != 0 {
+            bail!(
+                "{} did not catch up with its leader: error {code}",
+                server.name
+            );
+        }
+    }
+    Ok(())
+}
+
+fn create(args: &Args, server: &Server, value: &[u8]) -> anyhow::Result<()> {
+    if !args.root.starts_with('/') || args.root.ends_with('/') {
+        bail!(
+            "--root {} must start with a slash and must not end with one",
+            args.root
+        );
+    }
+    let (mut link, mut keys) = (open(server)?, args.keys());
+    let churn_root = args.churn.then(|| keys.churn_root(std::process::id()));
+    for parent in [&args.root].into_iter().chain(&churn_root) {
+        let parent = parent.as_bytes();
+        check(parent, link.call(&args.create(b""), parent, 0)?)?;
+    }
+    let (create, write) = (args.create(value), args.write(value));
+    let missing = if args.reuse { 0 } else { args.keys };
+    for first in (0..missing).step_by(WINDOW as usize) {
+        let window = first..args.keys.min(first + WINDOW);
+        for key in window.clone() {
+            link.queue(&create, keys.path(key), 0);
+        }
+        // An earlier run may have left values of another size.
+        let mut earlier = Vec::new();
+        for key in window {
+            match link.answer()? {
+                NODE_EXISTS if args.reads > 0 => earlier.push(key),
+                code => check(keys.path(key), code)?,
+            }
+        }
+        for &key in &earlier {
+            link.queue(&write, keys.path(key), 0);
+        }
+        for key in earlier {
+            check(keys.path(key), link.answer()?)?;
+        }
+    }
+    link.close();
+    Ok(())
+}
+
+fn check(path: &[u8], code: i32) -> anyhow::Result<()> {
+    if !matches!(code, 0 | NODE_EXISTS) {
+        let path = String::from_utf8_lossy(path);
+        bail!("the server refused to write {path}: error {code}");
+    }
+    Ok(())
+}
+
+fn open(server: &Server) -> anyhow::Result<Link> {
+    Link::open(server, Session::default(), SILENCE).with_context(|| {
+        format!(
+            "cannot open a session at {}: check that a server is listening there for ZooKeeper \
+             clients and has a leader, or specify one with --zk",
+            server.name
+        )
+    })
+}

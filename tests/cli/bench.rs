@@ -1,0 +1,117 @@
+//! `otterkeeper bench`.
+
+use std::fs;
+use std::process::Command;
+
+use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use serde_json::{Value, json};
+
+use super::verbs::Line;
+
+#[test]
+fn a_measurement_says_what_it_leaves() {
+    let line = Line::new();
+    let zk = line.zk();
+    let bench = [
+        "bench",
+        "--zk",
+        zk,
+        "--keys",
+        "10",
+        "--seconds",
+        "0.1",
+        "--warm-up",
+        "0.1",
+    ];
+    let output = Command::new(binary())
+        .args(bench)
+        .output()
+        .expect("it starts");
+    let complaint = String::from_utf8(output.stderr).expect("text");
+    assert!(
+        complaint.contains("10 znodes remain under /bench"),
+        "{complaint}"
+    );
+}
+
+#[test]
+fn a_measurement_reads_values_of_its_own_size() {
+    let line = Line::new();
+    for bytes in [10, 300] {
+        let output = Command::new(binary())
+            .args(["bench", "--zk", line.zk(), "--keys=3", "--reads=100"])
+            .args(["--seconds=0.05", "--warm-up=0"])
+            .arg(format!("--value-bytes={bytes}"))
+            .output()
+            .expect("it starts");
+        assert!(output.status.success(), "{output:?}");
+        let names = line.run(&["ls", "/bench"]);
+        assert_eq!(names.lines().count(), 3, "{names}");
+        for name in names.lines() {
+            let stat = line.run(&["stat", &format!("/bench/{name}")]);
+            assert!(stat.contains(&format!("dataLength = {bytes}\n")), "{stat}");
+        }
+    }
+}
+
+#[test]
+fn listed_znodes_are_measured_over_tls_with_a_login() {
+    const AUTH: &str = "--auth=digest:ann:secret";
+    let cluster = Cluster::start_secure(1, "");
+    let (credentials, member) = (cluster.credentials(), cluster.member(0));
+    let (authority, list) = (credentials.path("authority.pem"), credentials.path("paths"));
+    let run = |flags: &[&str]| {
+        let common = [
+            "bench",
+            "--json",
+            "-c=1",
+            "-w=4",
+            "--warm-up=0",
+            "--seconds=1",
+        ];
+        otterkeeper(
+            &[
+                &common[..],
+                &["--zk", &member.zk, "--tls-ca", &authority],
+                flags,
+            ]
+            .concat(),
+        )
+    };
+    let report = |flags: &[&str]| -> Value {
+        let output = run(flags);
+        assert!(output.status.success(), "{output:?}");
+        serde_json::from_slice(&output.stdout).expect("it is JSON")
+    };
+    let stat = |path| {
+        let stat = otterkeeper(&["stat", path, AUTH, "--server", &member.http]);
+        assert!(stat.status.success(), "{stat:?}");
+        String::from_utf8(stat.stdout).expect("text")
+    };
+
+    report(&["--keys=2", "--reads=100", AUTH]);
+    fs::write(&list, "/bench/000001\n").expect("there is room");
+    // The default mix would overwrite the user's data.
+    assert_eq!(run(&["--paths", &list, AUTH]).status.code(), Some(2));
+    let anonymous = report(&["--paths", &list, "--reads=100"]);
+    assert_eq!(anonymous["operations"], 0);
+
+    let writes = report(&["--paths", &list, "--reads=0", AUTH]);
+    assert_eq!(
+        (&writes["keys"], &writes["refused"]),
+        (&json!(1), &json!([]))
+    );
+    assert!(stat("/bench/000000").contains("dataVersion = 0\n"));
+    assert!(!stat("/bench/000001").contains("dataVersion = 0\n"));
+
+    report(&[
+        "--paths",
+        &list,
+        "--reads=0",
+        "--churn",
+        "--churn-percent=100",
+        AUTH,
+    ]);
+    assert!(!stat("/bench").contains("cversion = 2\n"));
+    assert!(stat("/bench").contains("numChildren = 2\n"));
+}
