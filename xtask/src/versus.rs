@@ -68,7 +68,7 @@ pub(crate) struct Args {
     /// Instead measures uneven load and overload alongside a light reader, on disks whose sync takes 1 ms (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     deployed: bool,
-    /// Instead measures two large trees on a real disk: speed, memory, restarts and backups (Linux)
+    /// Instead measures large trees of several shapes on a real disk: speed, memory, restarts and backups (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     large: bool,
     /// With --large: the number of znodes in each tree

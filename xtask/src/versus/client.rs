@@ -20,6 +20,7 @@ pub(super) const GET_CHILDREN: i32 = 8;
 pub(super) const PING: i32 = 11;
 pub(super) const MULTI: i32 = 14;
 pub(super) const CLOSE: i32 = -11;
+const AUTH: i32 = 100;
 
 /// Flags of a create.
 pub(super) const PERSISTENT: i32 = 0;
@@ -66,6 +67,12 @@ impl Client {
         stream.set_write_timeout(Some(PATIENCE))?;
         stream.write_all(&Jute::hello(0, timeout_ms.cast_signed()).framed())?;
         Ok(Self(stream))
+    }
+
+    /// Logs in with `USER:PASSWORD`.
+    pub(super) fn log_in(&mut self, user: &str) -> Result<()> {
+        let login = Jute::default().int(0).text(b"digest").text(user.as_bytes());
+        self.ask(AUTH, &login.0)
     }
 
     /// Sends a request many times without waiting, and then reads all replies.
@@ -149,6 +156,17 @@ pub(super) fn path_length(record: &[u8]) -> usize {
 
 pub(super) fn create(path: &str, data: &[u8], flags: i32) -> Vec<u8> {
     Jute::create(path, data, flags).0
+}
+
+/// Creates a persistent znode that only the logged-in user may access.
+pub(super) fn create_private(path: &str, data: &[u8]) -> Vec<u8> {
+    let head = Jute::default().text(path.as_bytes()).text(data);
+    head.int(1)
+        .int(31)
+        .text(b"auth")
+        .text(b"")
+        .int(PERSISTENT)
+        .0
 }
 
 /// A read that registers a watch.

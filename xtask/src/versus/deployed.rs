@@ -3,16 +3,15 @@
 mod loads;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Result;
 
 use self::loads::{GROUPS, Group, Stage};
-use super::ensemble::{Ensemble, Kind, Setup};
+use super::ensemble::{Ensemble, Kind, Setup, certificates};
 use super::results::{Contestant, conclude};
-use super::{Args, folder, ready, warm_up};
+use super::{Args, ready, warm_up};
 use crate::screen::say;
-use crate::step::Step;
 
 /// Measures these servers, and prints a table. Returns whether Otterkeeper did every job without harming anyone.
 pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
@@ -44,20 +43,6 @@ fn setup(args: &Args) -> Result<Setup> {
         flags: vec![format!("--ephemerals-per-session={}", 100_000 * args.scale)],
         ..Setup::default()
     })
-}
-
-/// A folder with a self-signed certificate on the most common curve.
-fn certificates() -> Result<PathBuf> {
-    let folder = folder().join("certificates");
-    fs::create_dir_all(&folder)?;
-    let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=server \
-                   -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE \
-                   -keyout server-key.pem -out server.pem";
-    Step::new("make a certificate", "openssl")
-        .args(&request.split_whitespace().collect::<Vec<_>>())
-        .directory(&folder)
-        .run()?;
-    Ok(folder)
 }
 
 /// Runs the loads of a group on one ensemble. After a failure the rest gets a new one.

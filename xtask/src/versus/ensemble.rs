@@ -17,6 +17,7 @@ use otterkeeper_rig::server::{self, peer_flags, word};
 
 use super::zookeeper;
 use crate::http::fetch;
+use crate::step::Step;
 
 const MEMBERS: usize = 3;
 
@@ -235,6 +236,20 @@ impl Ensemble {
         }
         launch(&mut self.members[at], command)
     }
+}
+
+/// A folder with a self-signed certificate on the most common curve.
+pub(super) fn certificates() -> Result<PathBuf> {
+    let folder = super::folder().join("certificates");
+    fs::create_dir_all(&folder)?;
+    let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=server \
+                   -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE \
+                   -keyout server-key.pem -out server.pem";
+    Step::new("make a certificate", "openssl")
+        .args(&request.split_whitespace().collect::<Vec<_>>())
+        .directory(&folder)
+        .run()?;
+    Ok(folder)
 }
 
 /// Three members in an empty folder.

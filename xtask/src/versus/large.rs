@@ -2,19 +2,21 @@
 
 use core::time::Duration;
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::Path;
+use std::fs::{self, File};
+use std::io::{BufWriter, Write};
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 
+use self::trees::Tree;
 use super::client::{self, CLOSE, CREATE, Client, EPHEMERAL, PERSISTENT, SET_DATA};
-use super::ensemble::{Ensemble, Kind, Setup};
+use super::ensemble::{Ensemble, Kind, Setup, certificates};
 use super::observe::{ELECTIONS, Figures, LOST, beside_reader, memory};
 use super::results::{Contestant, conclude};
-use super::{Args, bench, folder, number, ready};
+use super::{Args, folder, number, ready, run_bench};
 use crate::http::fetch;
 use crate::screen::say;
 
@@ -26,6 +28,7 @@ const START_LIMIT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(10);
 /// The writes that a member misses: a minute's worth at 5,000 a second.
 const MISSED: u32 = 300_000;
+const USER: &str = "versus:password";
 const MIB: f64 = 1_048_576.0;
 
 /// Measures these servers, and prints a table. Returns whether Otterkeeper had no election or
@@ -37,43 +40,48 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     );
     let mut contestants = Contestant::all(kinds, args);
     contestants.sort_by_key(|it| it.kind == Kind::ZooKeeper);
-    let export = folder().join("export");
-    let _absent = fs::remove_dir_all(&export);
+    let _absent = fs::remove_dir_all(inputs());
+    fs::create_dir_all(inputs())?;
     for round in 1..=args.rounds {
-        for contestant in &mut contestants {
-            say(&format!(".... round {round}, {}", contestant.name));
-            if args.selects("short") {
-                let export = kinds.contains(&Kind::ZooKeeper).then_some(&*export);
-                Run::start(contestant, args, export)?.short(export)?;
+        for tree in trees::SHAPES.into_iter().filter(|it| args.selects(it.name)) {
+            for contestant in &mut contestants {
+                say(&format!(".... round {round}, {}", contestant.name));
+                Run::start(contestant, args, tree)?.speed(kinds.contains(&Kind::ZooKeeper))?;
             }
-            if args.selects("long") && contestant.kind == Kind::Otterkeeper {
-                Run::start(contestant, args, None)?.long()?;
+        }
+        for contestant in &mut contestants {
+            if args.selects(trees::LONG.name) && contestant.kind == Kind::Otterkeeper {
+                say(&format!(".... round {round}, {}", contestant.name));
+                Run::start(contestant, args, trees::LONG)?.upkeep()?;
             }
         }
     }
-    let _absent = fs::remove_dir_all(&export);
+    fs::remove_dir_all(inputs())?;
     Ok(conclude(&contestants))
+}
+
+/// The folder of each tree's export and list of paths, which all rounds share.
+fn inputs() -> PathBuf {
+    folder().join("trees")
 }
 
 struct Run<'a> {
     ensemble: Ensemble,
     contestant: &'a mut Contestant,
     args: &'a Args,
+    tree: Tree,
+    certificates: Option<PathBuf>,
 }
 
 impl<'a> Run<'a> {
-    fn start(
-        contestant: &'a mut Contestant,
-        args: &'a Args,
-        export: Option<&Path>,
-    ) -> Result<Self> {
+    fn start(contestant: &'a mut Contestant, args: &'a Args, tree: Tree) -> Result<Self> {
+        let certificates = tree.is_secure.then(certificates).transpose()?;
         let setup = Setup {
             program: contestant.program.clone(),
             flags: vec!["--ephemerals-per-session=0".into()],
+            certificates: certificates.clone(),
             heap_gib: 5,
-            export: export
-                .filter(|_| contestant.kind == Kind::ZooKeeper)
-                .map(Path::to_owned),
+            export: (contestant.kind == Kind::ZooKeeper).then(|| inputs().join(tree.name)),
             ..Setup::default()
         };
         let ensemble = Ensemble::start_with(contestant.kind, setup)?;
@@ -82,60 +90,74 @@ impl<'a> Run<'a> {
             ensemble,
             contestant,
             args,
+            tree,
+            certificates,
         })
     }
 
-    fn short(mut self, export: Option<&Path>) -> Result<()> {
+    fn speed(mut self, needs_export: bool) -> Result<()> {
         if self.contestant.kind == Kind::Otterkeeper {
-            self.step("short: fill", |it| it.fill(trees::short, 100));
-            if let Some(export) = export.filter(|it| !it.exists()) {
+            self.step("fill", |it| it.fill());
+            let export = inputs().join(self.tree.name);
+            if needs_export && !export.exists() {
                 self.command(&["export", "--zookeeper", &export.to_string_lossy()])?;
             }
         }
-        self.step("short: reads, 64 x 16", |it| it.load(100, 10));
-        self.step("short: writes, 64 x 16", |it| {
-            it.load(0, it.args.write_seconds)
+        let seconds = self.args.write_seconds;
+        self.step("reads, 64 x 16", |it| {
+            it.load("--reads=100", seconds.min(10))
         });
-        self.step("short: all three killed", Self::kill_all);
+        self.step("writes, 64 x 16", |it| it.load("--reads=0", seconds));
+        self.step("creates and deletes, 64 x 16", |it| {
+            it.load("--reads=0 --churn --churn-percent=100", seconds.min(10))
+        });
+        self.step("all three killed", Self::kill_all);
         self.end()
     }
 
-    fn long(mut self) -> Result<()> {
-        self.step("long: fill", |it| it.fill(trees::long, 47));
+    fn upkeep(mut self) -> Result<()> {
+        self.step("fill", |it| it.fill());
         thread::sleep(QUIET);
         let quiet = memory(&self.ensemble.pids(), "VmRSS:");
-        self.step("long: quiet", |it| {
+        self.step("quiet", |it| {
             Ok(vec![(
                 "bytes per znode",
                 quiet * MIB / f64::from(it.args.znodes),
             )])
         });
-        self.step("long: a member restarts", |it| it.restart(0, 0, quiet));
-        self.step("long: backup", Self::back_up);
-        self.step("long: a member misses 300,000 writes", |it| {
+        self.step("a member restarts", |it| it.restart(0, 0, quiet));
+        self.step("backup", Self::back_up);
+        self.step("a member misses 300,000 writes", |it| {
             it.restart(MISSED, 0, quiet)
         });
+        self.step("it misses so much more that it needs a snapshot", |it| {
+            it.restart(MISSED, it.args.znodes / 3_500, quiet)
+        });
         self.step(
-            "long: it misses so much more that it needs a snapshot",
-            |it| it.restart(MISSED, it.args.znodes / 3_500, quiet),
-        );
-        self.step(
-            "long: a session with a tenth as many ephemerals ends",
+            "a session with a tenth as many ephemerals ends",
             Self::end_session,
         );
-        self.step("long: quota set", |it| {
-            it.observe(|| it.command(&["quota", "set", trees::LONG_ROOT, "--count", "1000000000"]))
+        self.step("quota set", |it| {
+            it.observe(|| {
+                it.command(&[
+                    "quota",
+                    "set",
+                    trees::CLICKHOUSE_ROOT,
+                    "--count",
+                    "1000000000",
+                ])
+            })
         });
         self.end()
     }
 
     fn step(&mut self, name: &str, measure: impl FnOnce(&mut Self) -> Result<Figures>) {
-        let figures = measure(self);
+        let (name, figures) = (format!("{}: {name}", self.tree.name), measure(self));
         match &figures {
             Ok(figures) => say(&format!("     {name}: {figures:.2?}")),
             Err(error) => say(&format!("     {name} failed: {error:#}")),
         }
-        self.contestant.results.push((name.into(), figures.ok()));
+        self.contestant.results.push((name, figures.ok()));
     }
 
     /// Deletes the data, which takes gigabytes. The logs stay.
@@ -154,39 +176,76 @@ impl<'a> Run<'a> {
             .swap_remove(wait_until(|| self.ensemble.leader())?))
     }
 
+    /// The number of znodes with data.
+    const fn count(&self) -> u32 {
+        self.args.znodes / self.tree.znodes_per_path
+    }
+
+    fn path(&self, number: u32) -> String {
+        (self.tree.path)(number, self.count())
+    }
+
     /// Creates each znode with its own request, as applications do.
-    fn fill(&self, path: fn(u32, u32) -> String, value_bytes: usize) -> Result<Figures> {
-        let (count, begun) = (self.args.znodes, Instant::now());
+    fn fill(&self) -> Result<Figures> {
+        let (count, begun) = (self.count(), Instant::now());
+        let mut writer = Client::open(&self.leader()?)?;
+        let create = if self.tree.is_secure {
+            writer.log_in(USER)?;
+            client::create_private
+        } else {
+            |path: &str, data: &[u8]| client::create(path, data, PERSISTENT)
+        };
         let (mut parents, mut path_bytes) = (BTreeSet::new(), 0);
         let creates = (0..count).flat_map(|number| {
-            let path = path(number, count);
+            let path = self.path(number);
             path_bytes += path.len();
             let above = path.rmatch_indices('/').map(|(at, _)| &path[..at]);
             let missing = above.take_while(|it| !it.is_empty() && parents.insert((*it).to_owned()));
-            let mut all = vec![client::create(
-                &path,
-                &trees::value(number, value_bytes),
-                PERSISTENT,
-            )];
-            all.extend(missing.map(|it| client::create(it, &[], PERSISTENT)));
+            let mut all = vec![create(&path, &trees::value(number, self.tree.value_bytes))];
+            all.extend(missing.map(|it| create(it, &[])));
             all.into_iter().rev()
         });
-        Client::open(&self.leader()?)?.stream(CREATE, creates)?;
+        writer.stream(CREATE, creates)?;
         Ok(vec![
             ("seconds", begun.elapsed().as_secs_f64()),
             ("bytes per path", path_bytes as f64 / f64::from(count)),
         ])
     }
 
-    fn load(&self, reads_percent: u32, seconds: u32) -> Result<Figures> {
-        let (root, keys, ensemble) = (trees::SHORT_ROOT, self.args.znodes, &self.ensemble);
+    /// A file with the tree's paths in random order.
+    fn shuffled_paths(&self) -> Result<PathBuf> {
+        let file = inputs().join(self.tree.name).with_extension("txt");
+        if !file.exists() {
+            let mut numbers = Vec::from_iter(0..self.count());
+            numbers.sort_by_cached_key(|it| trees::random(it));
+            let mut out = BufWriter::new(File::create(&file)?);
+            for number in numbers {
+                writeln!(out, "{}", self.path(number))?;
+            }
+            // Otherwise the disk would be busy with it during the first load.
+            out.into_inner()?.sync_all()?;
+        }
+        Ok(file)
+    }
+
+    fn load(&self, mix: &str, seconds: u32) -> Result<Figures> {
+        let (ensemble, warm_up) = (&self.ensemble, seconds.div_ceil(2).min(5));
         let flags = format!(
-            "-c 64 -w 16 --reuse --random-values --root {root} --keys {keys} --warm-up 5 \
-             --reads {reads_percent} --seconds {seconds}"
+            "bench --json -c=64 -w=16 --random-values --warm-up={warm_up} --seconds={seconds} {mix}"
         );
+        let mut flags = Vec::from_iter(flags.split(' ').map(str::to_owned));
+        flags.push(format!("--paths={}", self.shuffled_paths()?.display()));
+        match &self.certificates {
+            Some(folder) => flags.extend([
+                format!("--zk={}", ensemble.secure_servers()),
+                format!("--tls-ca={}/server.pem", folder.display()),
+                format!("--auth=digest:{USER}"),
+            ]),
+            None => flags.push(format!("--zk={}", ensemble.servers())),
+        }
         let (term, mut samples) = (ensemble.elections()?, Vec::new());
         let report = thread::scope(|scope| {
-            let load = scope.spawn(|| bench(ensemble, &Vec::from_iter(flags.split(' '))));
+            let load = scope.spawn(|| run_bench(&flags));
             while !load.is_finished() {
                 samples.push(memory(&ensemble.pids(), "VmRSS:"));
                 (0..3).for_each(|at| purge(&ensemble.data(at)));
@@ -222,11 +281,11 @@ impl<'a> Run<'a> {
 
     /// Kills a follower, which misses some writes, and waits until it has applied a new one.
     fn restart(&mut self, missed: u32, megabytes: u32, quiet: f64) -> Result<Figures> {
-        let (at, count) = ((self.ensemble.leader()? + 1) % 3, self.args.znodes);
+        let (at, count) = ((self.ensemble.leader()? + 1) % 3, self.count());
         self.ensemble.kill(at);
         let writes = (0..missed).map(|number| {
-            let path = trees::long((trees::random(number) % u64::from(count)) as u32, count);
-            client::set(&path, &trees::value(!number, 47))
+            let path = self.path((trees::random(number) % u64::from(count)) as u32);
+            client::set(&path, &trees::value(!number, self.tree.value_bytes))
         });
         let (mut writer, large) = (
             Client::open(&self.leader()?)?,
