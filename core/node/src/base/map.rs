@@ -1,21 +1,22 @@
 //! A persistent ordered map: a B+-tree of shared pages, copied on write. A clone costs one reference count,
 //! and two versions share every page that neither has changed.
 //!
-//! The items lie behind pointers, so a binary search over them would miss the cache at each step. Therefore a
-//! page also holds eight bytes of each key side by side (`heads`), taken from where the keys of the page
-//! begin to differ. Most searches look at one item.
+//! The keys lie behind pointers, so a binary search would miss the cache at each step. Instead,
+//! each page has an index with which a search reads a single key.
 
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::mem;
-use core::ops::{Add, Range, Sub};
+use core::ops::{Add, Sub};
 use core::slice;
 
-use super::prefix;
+use self::page::Page;
 
 mod batch;
+mod page;
+mod trie;
 
 /// Items of a full page.
 const PAGE: usize = 64;
@@ -48,7 +49,8 @@ impl Key<'static> {
 
 /// An item that holds its own key.
 pub trait Item: Clone {
-    /// How many items at the front of a page are found without a look at their keys.
+    /// Kept for programs that were written against 0.1.3.
+    #[deprecated(note = "it has no effect")]
     const UNSEEN: usize = 0;
 
     fn key(&self) -> Key<'_>;
@@ -122,24 +124,6 @@ struct Branch<T> {
 struct Least {
     first: u64,
     rest: Arc<[u8]>,
-}
-
-/// Items in order, with a head for each key.
-#[derive(Clone)]
-struct Page<I> {
-    lens: Lens,
-    heads: Vec<u64>,
-    items: Vec<I>,
-}
-
-/// The eight bytes of a key that are its head. Within a page, heads ascend with the keys, though not
-/// strictly. Keys that are not looked at do not count here.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Lens {
-    /// The head is the number.
-    First,
-    /// The head is eight of the bytes. All keys of the page share the number and the first `skip` bytes.
-    Rest { skip: usize },
 }
 
 /// Where an item lies in a map, until an item is inserted or removed. It saves a second search. It holds the slot in the
@@ -454,8 +438,8 @@ fn insert<T: Item>(
             left.weight = left.weight - branch.weight;
             if slot == 0 {
                 // The first bound is only an upper estimate until now; after the split it must be exact.
-                page.items[0] = Branch::new(page.items[0].child.clone());
-                page.focus();
+                let first = page.remove(0);
+                page.insert(0, Branch::new(first.child));
             }
             page.insert(slot + 1, branch);
             let split = page
@@ -528,10 +512,6 @@ impl<T: Item> Branch<T> {
 }
 
 impl<T: Item> Item for Branch<T> {
-    // The first child holds all keys below the second one's. Its own keys are often of several depths and all others of
-    // one, so that the heads tell those apart.
-    const UNSEEN: usize = 1;
-
     fn key(&self) -> Key<'_> {
         Key {
             first: self.least.first,
@@ -579,184 +559,15 @@ impl<T: Item> Page<Branch<T>> {
             Arc::make_mut(&mut self.items[slot].child),
             Arc::unwrap_or_clone(child),
         ) {
-            (Node::Leaf(left), Node::Leaf(right)) => left.append(right),
+            (Node::Leaf(left), Node::Leaf(right)) => left.append(right.items),
             (Node::Inner(left), Node::Inner(mut right)) => {
                 // The child stops being the first of its page, so its bound must become exact.
                 right.items[0].least = least;
-                left.append(right);
+                left.append(right.items);
             }
             _ => unreachable!("all leaves are at the same height"),
         }
     }
-}
-
-impl<I: Item> Page<I> {
-    const fn new() -> Self {
-        Self {
-            lens: Lens::First,
-            heads: Vec::new(),
-            items: Vec::new(),
-        }
-    }
-
-    /// The number of items before `key`, where `before` judges an item's key against `key`.
-    fn rank(&self, key: Key<'_>, before: fn(Ordering) -> bool) -> usize {
-        let Some(sample) = self.items.get(I::UNSEEN) else {
-            return 0;
-        };
-        match self.lens.outside(key, sample.key()) {
-            Ordering::Less => return I::UNSEEN,
-            Ordering::Greater => return self.items.len(),
-            Ordering::Equal => {}
-        }
-        let like = self.like(key);
-        like.start + self.items[like].partition_point(|item| before(item.key().cmp(&key)))
-    }
-
-    fn find(&self, key: Key<'_>) -> Option<usize> {
-        let like = self.like(key);
-        let at = match like.len() {
-            0 => return None,
-            1 => like.start,
-            _ => like.start + self.items[like].partition_point(|item| item.key() < key),
-        };
-        (self.items.get(at)?.key() == key).then_some(at)
-    }
-
-    /// The items that have the same head as `key`: mostly one, but all of a depth in a page of several depths.
-    fn like(&self, key: Key<'_>) -> Range<usize> {
-        let head = self.lens.head(key);
-        let seen = &self.heads[I::UNSEEN..];
-        let low = seen.partition_point(|&other| other < head);
-        let rest = &seen[low..];
-        let same = match rest.get(1) {
-            Some(&next) if next == head => rest.partition_point(|&other| other == head),
-            _ => usize::from(rest.first() == Some(&head)),
-        };
-        let start = I::UNSEEN + low;
-        start..start + same
-    }
-
-    fn insert(&mut self, at: usize, item: I) {
-        let (low, high) = match (self.items.get(I::UNSEEN), self.items.last()) {
-            (Some(first), Some(last)) => (first.key().min(item.key()), last.key().max(item.key())),
-            _ => (item.key(), item.key()),
-        };
-        let sharpest = Lens::between(low, high);
-        if self.items.len() <= I::UNSEEN || !self.lens.orders(sharpest) {
-            self.lens = sharpest;
-            for (head, item) in self.heads.iter_mut().zip(&self.items) {
-                *head = sharpest.head(item.key());
-            }
-        }
-        if self.items.len() == self.items.capacity() {
-            self.heads.reserve_exact(GROWTH);
-            self.items.reserve_exact(GROWTH);
-        }
-        self.heads.insert(at, self.lens.head(item.key()));
-        self.items.insert(at, item);
-    }
-
-    fn remove(&mut self, at: usize) -> I {
-        self.heads.remove(at);
-        self.items.remove(at)
-    }
-
-    /// Splits a full page after an insert at `at`. The split is in the middle, or at the new item if that is near the end:
-    /// items that come in ascending order then leave full pages, even if a few greater keys are there already.
-    fn split(&mut self, at: usize) -> Option<Self> {
-        if self.items.len() < PAGE {
-            return None;
-        }
-        let middle = if PAGE - GROWTH <= at { at } else { PAGE / 2 };
-        let mut right = Self::new();
-        right.append(Self {
-            lens: self.lens,
-            heads: self.heads.split_off(middle),
-            items: self.items.split_off(middle),
-        });
-        // Copies, because an allocator may leave a block that shrinks by half as large as it is.
-        (self.heads, self.items) = (self.heads.clone(), self.items.clone());
-        self.focus();
-        Some(right)
-    }
-
-    /// Appends the items of the next page.
-    fn append(&mut self, other: Self) {
-        self.heads.reserve_exact(other.items.len());
-        self.items.reserve_exact(other.items.len());
-        self.heads.extend(other.heads);
-        self.items.extend(other.items);
-        self.focus();
-    }
-
-    /// Computes the heads again, from where the keys of the page begin to differ.
-    fn focus(&mut self) {
-        let (Some(first), Some(last)) = (self.items.get(I::UNSEEN), self.items.last()) else {
-            return;
-        };
-        let lens = Lens::between(first.key(), last.key());
-        self.lens = lens;
-        for (head, item) in self.heads.iter_mut().zip(&self.items) {
-            *head = lens.head(item.key());
-        }
-    }
-}
-
-impl Lens {
-    /// The sharpest lens for the keys from `low` to `high`.
-    #[inline]
-    fn between(low: Key<'_>, high: Key<'_>) -> Self {
-        if low.first != high.first {
-            return Self::First;
-        }
-        Self::Rest {
-            skip: prefix::shared(low.rest, high.rest),
-        }
-    }
-
-    /// Whether this lens orders keys whose sharpest lens is `sharpest`.
-    #[inline]
-    fn orders(self, sharpest: Self) -> bool {
-        match (self, sharpest) {
-            (Self::First, _) => true,
-            (Self::Rest { .. }, Self::First) => false,
-            (Self::Rest { skip }, Self::Rest { skip: same }) => skip <= same,
-        }
-    }
-
-    #[inline]
-    fn head(self, key: Key<'_>) -> u64 {
-        match self {
-            Self::First => key.first,
-            Self::Rest { skip } => word(key.rest.get(skip..).unwrap_or_default()),
-        }
-    }
-
-    /// Compares `key` with a page whose keys share a beginning that `key` lacks; `sample` is any key of the
-    /// page.
-    #[inline]
-    fn outside(self, key: Key<'_>, sample: Key<'_>) -> Ordering {
-        match self {
-            Self::First => Ordering::Equal,
-            Self::Rest { skip } => {
-                let shared = &sample.rest[..skip.min(sample.rest.len())];
-                let begin = &key.rest[..skip.min(key.rest.len())];
-                key.first.cmp(&sample.first).then_with(|| begin.cmp(shared))
-            }
-        }
-    }
-}
-
-/// Up to eight bytes as a number that orders as the bytes do; missing bytes count as zero.
-#[inline]
-fn word(bytes: &[u8]) -> u64 {
-    if let Some(&whole) = bytes.first_chunk::<8>() {
-        return u64::from_be_bytes(whole);
-    }
-    let mut padded = [0; 8];
-    padded[..bytes.len()].copy_from_slice(bytes);
-    u64::from_be_bytes(padded)
 }
 
 #[cfg(test)]

@@ -3,10 +3,19 @@
 /// How many bytes the two have in common at their beginning.
 #[inline]
 pub(crate) fn shared(a: &[u8], b: &[u8]) -> usize {
-    let words = a.chunks_exact(8).zip(b.chunks_exact(8));
-    let same = 8 * words.take_while(|(a, b)| a == b).count();
-    let rest = a[same..].iter().zip(&b[same..]);
-    same + rest.take_while(|(a, b)| a == b).count()
+    let len = a.len().min(b.len());
+    if len < 8 {
+        return a.iter().zip(b).take_while(|(a, b)| a == b).count();
+    }
+    let word = |bytes: &[u8]| bytes.first_chunk().map_or(0, |it| u64::from_le_bytes(*it));
+    let difference = |at: usize| word(&a[at..len]) ^ word(&b[at..len]);
+    let mut at = 0;
+    while at < len - 8 && difference(at) == 0 {
+        at += 8;
+    }
+    // The last word overlaps the one before it.
+    let at = at.min(len - 8);
+    at + difference(at).trailing_zeros() as usize / 8
 }
 
 #[cfg(test)]

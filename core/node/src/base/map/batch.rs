@@ -2,63 +2,83 @@
 //! Taking the same step for all keys in a tight loop lets the processor overlap those waits.
 
 use alloc::vec::Vec;
-use core::cmp::Ordering;
 use core::hint::black_box;
 
+use super::trie::Trie;
 use super::{Item, Key, Map, Node, Place};
 
-/// The heads in a cache line.
-const LINE: usize = 8;
+struct Search<'a, 'k, T> {
+    key: Key<'k>,
+    node: &'a Node<T>,
+    place: Place,
+    /// The slot of the nearest key in `node`, and that key.
+    slot: usize,
+    nearest: Key<'a>,
+}
 
 impl<T: Item> Map<T> {
-    /// For each key, what is probably the last item at or before it.
+    /// For each key, the last item at or before it, unless that item is in an earlier leaf.
     pub(crate) fn guess_all(&self, keys: &[Key<'_>]) -> Vec<Option<(Place, &T)>> {
-        let mut searches = Vec::from_iter(keys.iter().map(|key| (*key, Place(0), &*self.root)));
-        let mut level = 0;
-        while let Some((.., Node::Inner(_))) = searches.first() {
-            for (key, place, node) in &mut searches {
-                if let Node::Inner(page) = node {
-                    let slot = page.slot(*key);
-                    (*place, *node) = (place.with(level, slot), &page.items[slot].child);
+        if self.is_empty() {
+            return alloc::vec![None; keys.len()];
+        }
+        let mut searches = Vec::from_iter(keys.iter().map(|&key| Search {
+            key,
+            node: &*self.root,
+            place: Place(0),
+            slot: 0,
+            nearest: Key::least(0),
+        }));
+        let (mut found, mut level) = (Vec::with_capacity(keys.len()), 0);
+        // All leaves are at the same level.
+        while found.len() < keys.len() {
+            find_nearest(&mut searches);
+            for it in &mut searches {
+                let rank = it.node.trie().rank(it.key, it.slot, it.nearest, true);
+                let slot = rank.saturating_sub(1);
+                it.place = it.place.with(level, slot);
+                match it.node {
+                    Node::Inner(page) => it.node = &page.items[slot].child,
+                    Node::Leaf(page) => {
+                        found.push((rank > 0).then(|| (it.place, &page.items[slot])))
+                    }
                 }
             }
             level += 1;
-            for (.., node) in &searches {
-                black_box(node.heads().len());
-            }
-            for (.., node) in &searches {
-                black_box(
-                    node.heads()
-                        .iter()
-                        .step_by(LINE)
-                        .fold(0, |all, it| all ^ it),
-                );
-            }
         }
-        searches
-            .into_iter()
-            .map(|(key, place, node)| {
-                let Node::Leaf(page) = node else { return None };
-                // Unless heads tie, they decide alone, because reading an item would wait for
-                // memory.
-                let like = page.like(key);
-                let after = if like.len() > 1 {
-                    page.rank(key, Ordering::is_le)
-                } else {
-                    like.end
-                };
-                let slot = after.checked_sub(1)?;
-                Some((place.with(level, slot), &page.items[slot]))
-            })
-            .collect()
+        found
+    }
+}
+
+/// Finds the nearest key in each search's page, and loads it into the cache.
+fn find_nearest<T: Item>(searches: &mut [Search<'_, '_, T>]) {
+    for it in &*searches {
+        black_box((it.node.len(), it.node.trie().len()));
+    }
+    for it in &*searches {
+        it.node.trie().touch();
+    }
+    for it in &mut *searches {
+        it.slot = it.node.trie().nearest(it.key);
+    }
+    for it in &mut *searches {
+        it.nearest = match it.node {
+            Node::Leaf(page) => page.items[it.slot].key(),
+            Node::Inner(page) => page.items[it.slot].key(),
+        };
+    }
+    for bytes in searches.iter().map(|it| it.nearest.rest) {
+        if let [first, .., last] = bytes {
+            black_box(first ^ bytes[bytes.len() / 2] ^ last);
+        }
     }
 }
 
 impl<T> Node<T> {
-    fn heads(&self) -> &[u64] {
+    const fn trie(&self) -> &Trie {
         match self {
-            Self::Leaf(page) => &page.heads,
-            Self::Inner(page) => &page.heads,
+            Self::Leaf(page) => &page.trie,
+            Self::Inner(page) => &page.trie,
         }
     }
 }

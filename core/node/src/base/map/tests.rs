@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
+use core::cell::Cell;
 
 use proptest::prelude::*;
 
@@ -35,6 +36,18 @@ fn check(map: &Map<Pair>, model: &Model) {
         let behind = Pair(*first, alloc::format!("{rest}\0"), 0);
         assert_eq!(map.rank(behind.key()), rank + 1);
     }
+    // Shortened keys are mostly absent, and leave the tries at every depth.
+    for (number, (first, rest)) in model.keys().enumerate() {
+        let short = Pair(*first, rest[..number % (rest.len() + 1)].into(), 0);
+        let expected = model.range(..=(short.0, short.1.clone())).next_back();
+        let found = map.last(short.key(), Ordering::is_le);
+        let key = found.map(|(_, pair)| (pair.0, pair.1.clone()));
+        assert_eq!(key.as_ref(), expected.map(|(key, _)| key));
+        let whole = Pair(*first, rest.clone(), 0);
+        let guesses = map.guess_all(&[short.key(), whole.key()]);
+        assert!(guesses[0].is_none() || guesses[0] == found);
+        assert_eq!(guesses[1], map.find(whole.key()));
+    }
     check_node(&map.root);
 }
 
@@ -54,16 +67,15 @@ fn check_node(node: &Node<Pair>) {
 
 fn check_page<I: Item>(page: &Page<I>) {
     assert!(page.items.len() < PAGE);
-    assert_eq!(page.items.len(), page.heads.len());
     assert!(
         page.items
             .windows(2)
             .all(|pair| pair[0].key() < pair[1].key())
     );
-    for (head, item) in page.heads.iter().zip(&page.items).skip(I::UNSEEN) {
-        assert_eq!(*head, page.lens.head(item.key()));
-    }
-    assert!(page.heads[I::UNSEEN..].is_sorted());
+    // A trie depends only on its keys, not on the inserts and removals that led to it.
+    let mut rebuilt = Page::new();
+    rebuilt.append(page.items.clone());
+    assert_eq!(page.trie, rebuilt.trie);
 }
 
 #[derive(Clone, Debug)]
@@ -79,7 +91,17 @@ enum Step {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let key = || (0..3_u64, "[ab]{0,12}");
+    let key = || {
+        let first = prop_oneof![9 => 0..3_u64, 1 => any::<u64>()];
+        (
+            first,
+            prop_oneof![
+                "[ab]{0,12}",
+                r"[\x00\x01\x7F]{0,3}",
+                "(/[ab]-shared-part){0,4}"
+            ],
+        )
+    };
     prop_oneof![
         6 => (key(), any::<u32>()).prop_map(|((a, b), c)| Step::Insert(a, b, c)),
         4 => key().prop_map(|(a, b)| Step::Remove(a, b)),
@@ -180,4 +202,34 @@ fn ascending_keys_fill_their_pages_before_a_few_greater_ones() {
         panic!("one page cannot hold them");
     };
     assert_eq!(root.items.len(), 17);
+}
+
+#[test]
+fn a_search_reads_one_key_wherever_the_keys_differ() {
+    #[derive(Clone)]
+    struct Counted<'a>(Pair, &'a Cell<usize>);
+
+    impl Item for Counted<'_> {
+        fn key(&self) -> Key<'_> {
+            self.1.update(|reads| reads + 1);
+            self.0.key()
+        }
+    }
+
+    let reads = Cell::new(0);
+    for per_folder in [1, 7, 100, 20_000] {
+        let pair = |it: usize| {
+            let path = alloc::format!("/{:05}/partitions/{it:05}/state", it / per_folder);
+            Pair(4, path, 0)
+        };
+        let mut map = Map::new();
+        for number in (0..20_000).step_by(2) {
+            map.push(Counted(pair(number), &reads));
+        }
+        for number in 0..20_000 {
+            reads.set(0);
+            assert_eq!(map.rank(pair(number).key()), number.div_ceil(2));
+            assert_eq!(reads.get(), 1);
+        }
+    }
 }

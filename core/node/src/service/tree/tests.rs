@@ -25,6 +25,21 @@ fn draw_path(rng: &mut Rng) -> String {
     format!("{parent}/{}", rng.below(700))
 }
 
+/// Paths like those of real deployments, which differ in several places that are far apart.
+fn draw_real_path(rng: &mut Rng) -> String {
+    let (group, item) = (rng.below(25), rng.below(40));
+    match rng.below(4) {
+        0 => format!("/flat/{:07}", group * 40 + item),
+        1 => format!("/folders/d{group:05}/n{:08}", group * 1_000 + item),
+        2 => format!("/brokers/topics/orders-{group}/partitions/{item}/state"),
+        _ => format!(
+            "/clickhouse/tables/{:016x}/shard-01/replicas/chi-0-{}/parts/20261231_{item}_{item}_0",
+            Rng::new(group).next_u64(),
+            item % 2
+        ),
+    }
+}
+
 fn draw_data(rng: &mut Rng) -> Option<Vec<u8>> {
     let longest = match rng.below(200) {
         0 => 70_000,
@@ -35,8 +50,7 @@ fn draw_data(rng: &mut Rng) -> Option<Vec<u8>> {
     Some(vec![rng.next_u64() as u8; rng.below(longest) as usize])
 }
 
-fn write(tree: &mut Tree, model: &mut Model, rng: &mut Rng, delete_percent: u64) {
-    let path = draw_path(rng);
+fn write(tree: &mut Tree, model: &mut Model, rng: &mut Rng, path: String, delete_percent: u64) {
     let key = (path::depth(&path), path.clone());
     let facts = Facts {
         mtime_ms: rng.next_u64() >> rng.below(64),
@@ -75,7 +89,14 @@ fn check(tree: &Tree, model: &Model) {
         let znode = tree.get(path).unwrap();
         assert_eq!((znode.path(), znode.name()), (&**path, path::name(path)));
     }
-    for root in ["/", "/a", "/a-", "/a-shared-prefix-\u{e4}"] {
+    for root in [
+        "/",
+        "/a",
+        "/a-",
+        "/a-shared-prefix-\u{e4}",
+        "/folders/d00007",
+        "/brokers/topics/orders-1",
+    ] {
         let below = || {
             model
                 .values()
@@ -98,13 +119,23 @@ fn check(tree: &Tree, model: &Model) {
 
 #[test]
 fn the_tree_and_its_clones_match_an_ordered_map() {
+    compare_with_model(draw_path);
+}
+
+#[test]
+fn trees_of_real_shapes_match_an_ordered_map() {
+    compare_with_model(draw_real_path);
+}
+
+fn compare_with_model(draw_path: fn(&mut Rng) -> String) {
     for seed in 0..4 {
         let (mut tree, mut model, mut rng) = (Tree::new(), Model::new(), Rng::new(seed));
         for (round, delete_percent) in [0, 30, 95, 95, 10, 50].into_iter().enumerate() {
             let (frozen, frozen_model) = (tree.clone(), model.clone());
             let mut recent = tree.clone();
             for left in (0..5_000).rev() {
-                write(&mut tree, &mut model, &mut rng, delete_percent);
+                let path = draw_path(&mut rng);
+                write(&mut tree, &mut model, &mut rng, path, delete_percent);
                 // Few enough changes for the loader to share most blocks.
                 if left == 20 << seed {
                     recent = tree.clone();
