@@ -22,7 +22,7 @@ use bytes::Bytes;
 use super::ensure::{Ensure, Ensured};
 use super::requests::{Answer, answer, create, delete, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
-use crate::base::id::SessionId;
+use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
@@ -153,6 +153,8 @@ enum State {
     Counting,
     Waiting,
     Readying,
+    /// This party created `ready` a second time, and is deleting it.
+    Retracting,
     Inside,
     /// All other parties have left, and `ready` is being deleted. If this party is inside, its znode is next.
     Unreadying {
@@ -174,8 +176,8 @@ enum State {
 enum Ready {
     /// Nothing.
     Watched,
-    /// All parties have entered.
-    Created,
+    /// All parties have entered, at this zxid. It is 0 if the client was disconnected then.
+    Created(Index),
     /// A `ready` of an earlier round was deleted, and nothing is watched.
     Deleted,
 }
@@ -253,6 +255,18 @@ impl DoubleBarrier {
             CreateMode::Persistent,
         ));
         self.state = State::Readying;
+    }
+
+    /// Whether another party had created `ready` before this zxid.
+    fn was_ready_before(&self, zxid: Index) -> bool {
+        matches!(self.ready, Ready::Created(first) if first != Index(0) && first < zxid)
+    }
+
+    /// A kazoo party that has already deleted `ready` would take a new one for a party, and wait
+    /// for it to leave.
+    fn retract_ready(&mut self, out: &mut Out<DoubleBarrierEvent>) {
+        out.ask(delete(self.ready_path()));
+        self.state = State::Retracting;
     }
 
     fn unready(&mut self, inside: bool, out: &mut Out<DoubleBarrierEvent>) {
@@ -369,7 +383,9 @@ impl Steps for DoubleBarrier {
             }
             (State::Examining, Answer::No(Error::NoNode)) => self.create(out),
             (State::Counting, Answer::Yes(Response::Children { names, .. })) => {
-                if self.ready == Ready::Created || names.iter().any(|name| name == "ready") {
+                if matches!(self.ready, Ready::Created(_))
+                    || names.iter().any(|name| name == "ready")
+                {
                     self.end(State::Inside, DoubleBarrierEvent::Entered, out);
                 } else if self.parties <= names.len() {
                     self.make_ready(out);
@@ -380,7 +396,14 @@ impl Steps for DoubleBarrier {
                 }
             }
             (State::Counting, Answer::Unknown) => self.list(State::Counting, out),
-            (State::Readying, Answer::Yes(_) | Answer::No(Error::NodeExists)) => {
+            (State::Readying, Answer::Yes(Response::Created { stat, .. }))
+                if stat.is_some_and(|it| self.was_ready_before(it.czxid)) =>
+            {
+                self.retract_ready(out);
+            }
+            (State::Retracting, Answer::Unknown) => self.retract_ready(out),
+            (State::Readying, Answer::Yes(_) | Answer::No(Error::NodeExists))
+            | (State::Retracting, Answer::Yes(_) | Answer::No(Error::NoNode)) => {
                 self.end(State::Inside, DoubleBarrierEvent::Entered, out);
             }
             (State::Readying, Answer::Unknown) => self.make_ready(out),
@@ -419,12 +442,12 @@ impl Steps for DoubleBarrier {
     fn fired(&mut self, event: &WatchEvent, out: &mut Out<DoubleBarrierEvent>) {
         if event.path == self.ready_path() {
             self.ready = match event.kind {
-                EventKind::NodeCreated => Ready::Created,
+                EventKind::NodeCreated => Ready::Created(event.zxid),
                 _ => Ready::Deleted,
             };
         }
         match &self.state {
-            State::Waiting if self.ready == Ready::Created => {
+            State::Waiting if matches!(self.ready, Ready::Created(_)) => {
                 self.end(State::Inside, DoubleBarrierEvent::Entered, out);
             }
             State::Waiting if self.ready == Ready::Deleted => self.look(out),
@@ -450,7 +473,6 @@ mod tests {
     use alloc::vec;
 
     use super::*;
-    use crate::base::id::Index;
     use crate::request::{Reply, Request, Stat};
 
     /// A party of two, and the path of each of its requests, in order.
@@ -521,6 +543,26 @@ mod tests {
         assert_eq!(counts.told, []);
         counts.is_alone();
         assert_eq!(counts.told, [DoubleBarrierEvent::Entered]);
+    }
+
+    #[test]
+    fn ready_is_deleted_if_kazoo_had_created_and_deleted_it_first() {
+        // The watch reports a creation at zxid 2.
+        for (czxid, is_second) in [(Index(2), false), (Index(4), true)] {
+            let mut party = Party::that_counts();
+            let names = vec![party.barrier.name.clone(), "kazoo".into()];
+            let (path, mut stat) = (party.barrier.ready_path(), Stat::default());
+            party.answer(Ok(Response::Children { names, stat }));
+            party.sees_ready(EventKind::NodeCreated);
+            stat.czxid = czxid;
+            let stat = Some(stat);
+            party.answer(Ok(Response::Created { path, stat }));
+            if is_second {
+                assert_eq!(party.asked[3..], ["/b/ready", "/b/ready"]);
+                party.answer(Ok(Response::Deleted));
+            }
+            assert_eq!(party.told, [DoubleBarrierEvent::Entered]);
+        }
     }
 
     #[test]
