@@ -49,8 +49,7 @@ impl Key<'static> {
 
 /// An item that holds its own key.
 pub trait Item: Clone {
-    /// Kept for programs that were written against 0.1.3.
-    #[deprecated(note = "it has no effect")]
+    /// Has no effect. It remains for programs that were written against 0.1.3.
     const UNSEEN: usize = 0;
 
     fn key(&self) -> Key<'_>;

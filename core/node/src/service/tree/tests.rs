@@ -28,10 +28,12 @@ fn draw_path(rng: &mut Rng) -> String {
 /// Paths like those of real deployments, which differ in several places that are far apart.
 fn draw_real_path(rng: &mut Rng) -> String {
     let (group, item) = (rng.below(25), rng.below(40));
-    match rng.below(4) {
+    match rng.below(5) {
         0 => format!("/flat/{:07}", group * 40 + item),
         1 => format!("/folders/d{group:05}/n{:08}", group * 1_000 + item),
         2 => format!("/brokers/topics/orders-{group}/partitions/{item}/state"),
+        // These znodes have no parents, but `usage` relies on no depth being empty.
+        3 => format!("/{}", group * 40 + item).repeat(1 + item as usize % 7),
         _ => format!(
             "/clickhouse/tables/{:016x}/shard-01/replicas/chi-0-{}/parts/20261231_{item}_{item}_0",
             Rng::new(group).next_u64(),
@@ -95,7 +97,7 @@ fn check(tree: &Tree, model: &Model) {
         "/a-",
         "/a-shared-prefix-\u{e4}",
         "/folders/d00007",
-        "/brokers/topics/orders-1",
+        "/brokers/topics/orders-1/partitions/7",
     ] {
         let below = || {
             model
