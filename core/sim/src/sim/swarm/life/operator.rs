@@ -132,10 +132,11 @@ impl World {
             Property::WantedServerJoins
         };
         let states = stuck.iter().map(|(id, it)| {
-            format!(
-                "{id} ({})",
-                it.as_ref().map_or("down", |it| it.phase.name())
-            )
+            let phase = it.as_ref().map_or("down", |it| it.phase.name());
+            match self.view(*id).and_then(|view| view.outage()) {
+                Some(outage) => format!("{id} ({phase}, {outage:?})"),
+                None => format!("{id} ({phase})"),
+            }
         });
         let text = format!(
             "these servers never got their roles: {}",

@@ -245,6 +245,7 @@ impl World {
         if self.rng.chance(250) {
             self.name("a slow disk");
             let sync = self.span(250, 2_000);
+            self.log(id, &format!("each sync takes {} ms", sync.as_ms()));
             let (min, max) = (sync, sync);
             self.with_disk(id, |disk| disk.profile = DiskProfile { min, max });
         } else if self.rng.chance(80)
