@@ -38,7 +38,8 @@ fn every_life_keeps_one_history() {
 #[test]
 fn seeds_that_found_faults_pass() {
     // 333: a swapped server imported its files again. 2696: a distant learner never caught up.
-    for seed in [333, 2696] {
+    // The last two: a slow member chased snapshots that it no longer needed.
+    for seed in [333, 2696, 597_373_876_003_889, 597_373_876_005_825] {
         assert_eq!(simulate_life(seed, None).failure, None, "seed {seed}");
     }
 }

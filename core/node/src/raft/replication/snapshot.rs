@@ -197,15 +197,20 @@ impl Raft {
         let Some(peer) = leadership.peer_mut(from) else {
             return;
         };
-        if let Stream::Snapshot {
-            last: offered,
-            since,
-        } = &mut peer.stream
-        {
-            peer.resumes_after = Some(last.index);
-            if *offered == last {
-                *since = now;
+        match &mut peer.stream {
+            Stream::Snapshot {
+                last: offered,
+                since,
+            } => {
+                peer.resumes_after = Some(last.index);
+                if *offered == last {
+                    *since = now;
+                }
             }
+            // The peer took a stale offer, and will drop it once it has applied that far. Replying
+            // with ever newer offers would keep a slow peer out of service for good.
+            Stream::Replicate(_) => return,
+            Stream::Probe { .. } => {}
         }
         out.push(Effect::Pulled { from, last, cursor });
     }
