@@ -30,6 +30,10 @@ impl Paths {
         let (mut text, mut count) = (String::with_capacity(lines.len() + 1), 0);
         for (number, line) in (1..).zip(lines.trim_start_matches('\u{FEFF}').lines()) {
             if line.starts_with('/') {
+                ensure!(
+                    !line.contains(char::is_control),
+                    "line {number} contains a control character, such as a tab or a lone CR"
+                );
                 text.extend([line, "\n"]);
                 count += 1;
             } else if !line.trim().is_empty() {
@@ -130,5 +134,6 @@ mod tests {
         let error = |text| Paths::parse(text).err().unwrap().to_string();
         assert_eq!(error("\n"), "the file is empty");
         assert_eq!(error("/a\n\nb"), "line 3 does not start with a slash");
+        assert!(error("/a\r/b\r").starts_with("line 1 contains a control character"));
     }
 }
