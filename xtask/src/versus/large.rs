@@ -29,6 +29,8 @@ const POLL: Duration = Duration::from_millis(10);
 /// The writes that a member misses: a minute's worth at 5,000 a second.
 const MISSED: u32 = 300_000;
 const USER: &str = "versus:password";
+/// Only an administrator may export a tree with ACLs.
+const ADMIN_TOKEN: &str = "--admin-token=versus-administrator";
 const MIB: f64 = 1_048_576.0;
 
 /// Measures these servers, and prints a table. Returns whether Otterkeeper had no election or
@@ -78,7 +80,7 @@ impl<'a> Run<'a> {
         let certificates = tree.is_secure.then(certificates).transpose()?;
         let setup = Setup {
             program: contestant.program.clone(),
-            flags: vec!["--ephemerals-per-session=0".into()],
+            flags: vec!["--ephemerals-per-session=0".into(), ADMIN_TOKEN.into()],
             certificates: certificates.clone(),
             heap_gib: 5,
             export: (contestant.kind == Kind::ZooKeeper).then(|| inputs().join(tree.name)),
@@ -229,7 +231,12 @@ impl<'a> Run<'a> {
     }
 
     fn load(&self, mix: &str, seconds: u32) -> Result<Figures> {
-        let (ensemble, warm_up) = (&self.ensemble, seconds.div_ceil(2).min(5));
+        let ensemble = &self.ensemble;
+        let warm_up = match ensemble.kind() {
+            Kind::Otterkeeper => seconds.div_ceil(2).min(5),
+            // It started from an export, so the JVM has not compiled this load's code yet.
+            Kind::ZooKeeper => (3 * seconds).min(30),
+        };
         let flags = format!(
             "bench --json -c=64 -w=16 --random-values --warm-up={warm_up} --seconds={seconds} {mix}"
         );
@@ -344,7 +351,7 @@ impl<'a> Run<'a> {
         let (begun, mut peak) = (Instant::now(), 0.0);
         let mut child = Command::new(&self.contestant.program)
             .args(arguments)
-            .args(["--server", &server])
+            .args(["--server", &server, ADMIN_TOKEN])
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
             .spawn()?;
