@@ -233,8 +233,11 @@ def access(hosts):
     beaver.set("/dam", b"logs")
     expect(NoAuthError, lambda: otter.get("/dam") if otter.sync("/dam") else None)
     liar = kazoo(hosts=here, timeout=SESSION_SECONDS, sasl_options=sasl | {"password": "no"}, connection_retry={"max_tries": 1})
-    liar.start(timeout=5)
-    wait_until("a wrong password ends the connection", lambda: liar.client_state, lambda _: not liar.connected)
+    # kazoo reports a connection before it logs in, so `start` would race with the rejection.
+    states = []
+    liar.add_listener(lambda _: states.append(liar.client_state))
+    liar.start_async()
+    wait_until("a wrong password fails the login", lambda: states, lambda it: "AUTH_FAILED" in it)
     expect(AuthFailedError, lambda: connect(here).add_auth("world", "anyone"))
 
     # Quotas, as zkCli sets them.
