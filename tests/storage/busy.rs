@@ -44,7 +44,10 @@ const WRITES: usize = 30;
 
 #[test]
 fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
-    let server = Server::start();
+    let server = Server::start(|config| {
+        config.uncommitted_bytes = UNCOMMITTED;
+        config.pending_bytes = PENDING;
+    });
     let mut many = Zk::open(&server.zk);
     let mut zk = Zk::open(&server.zk);
     let mut json = Json::open(&server.http);
@@ -82,6 +85,44 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
     assert_eq!(json.create("/json-0", 2 * DATA)["ok"]["path"], "/json-0");
 }
 
+#[test]
+fn pipelines_of_both_protocols_share_one_budget() {
+    const DEPTH: u64 = 750;
+    let server = Server::start(|_| {});
+    let mut clients = [(); 3].map(|()| Zk::open(&server.zk));
+    let mut json = Json::open(&server.http);
+    let admitted = || metric(&server.http, "requests_total").expect("the metric");
+    let mut total = admitted();
+    let mut expect_admitted = |count| {
+        total += count;
+        wait_until("the writes are admitted", admitted, |it| *it >= total);
+        assert_eq!(admitted(), total);
+    };
+
+    server.disk.held.store(true, Ordering::SeqCst);
+    // The third client gets a third of 2,048, and the fourth a quarter.
+    for (client, share) in [DEPTH, DEPTH, 683].into_iter().enumerate() {
+        for write in 0..DEPTH {
+            clients[client].send_create(&format!("/{client}-{write}"), 0);
+        }
+        expect_admitted(share);
+    }
+    let first = json.id + 1;
+    for write in 0..DEPTH {
+        json.send(json!({ "op": "create", "path": format!("/{write}") }));
+    }
+    expect_admitted(512);
+
+    server.disk.release();
+    for write in 0..DEPTH {
+        assert_eq!(clients.each_mut().map(Zk::answer), [OK; 3]);
+        assert_eq!(
+            json.answer(first + write)["ok"]["path"],
+            format!("/{write}")
+        );
+    }
+}
+
 /// The bytes of its clients' writes that the node holds.
 #[derive(Clone, Copy, Debug)]
 struct Held {
@@ -100,7 +141,7 @@ struct Server {
 }
 
 impl Server {
-    fn start() -> Self {
+    fn start(configure: fn(&mut NodeConfig)) -> Self {
         let directory = temp_folder();
         let disk = Arc::<Disk>::default();
         let (path, lane) = (directory.path().to_owned(), Arc::clone(&disk));
@@ -116,7 +157,7 @@ impl Server {
                     address.to_string()
                 };
                 let at = (address(&zk), address(&http));
-                let driver = assemble(&path, lane, zk, http);
+                let driver = assemble(&path, lane, zk, http, configure);
                 ports.send(at).expect("somebody waits");
                 tokio::select! {
                     ended = driver => panic!("{ended:?}"),
@@ -162,13 +203,13 @@ async fn assemble(
     disk: Arc<Disk>,
     zk: TcpListener,
     http: TcpListener,
+    configure: fn(&mut NodeConfig),
 ) -> Result<Infallible, String> {
     let id = NodeId(1);
     let mut config = NodeConfig::new(id, vec![id]);
-    config.uncommitted_bytes = UNCOMMITTED;
-    config.pending_bytes = PENDING;
-    config.// The leader must stay busy and must not step down.
-        disk_stall_limit = Span::from_ms(600_000);
+    configure(&mut config);
+    // The leader must stay busy and must not step down.
+    config.disk_stall_limit = Span::from_ms(600_000);
     let request_bytes = config.request_bytes;
     let clock = Clock::start();
     let node = Node::new(config, Boot::default(), [7; 32], clock.now()).expect("an empty disk");
@@ -288,15 +329,23 @@ impl Json {
         json
     }
 
-    fn ask(&mut self, mut request: Value) -> Value {
+    fn ask(&mut self, request: Value) -> Value {
+        self.send(request);
+        self.answer(self.id)
+    }
+
+    fn send(&mut self, mut request: Value) {
         self.id += 1;
         request["id"] = self.id.into();
         let frame = Message::text(request.to_string());
         self.socket.send(frame).expect("it listens");
+    }
+
+    fn answer(&mut self, id: u64) -> Value {
         loop {
             if let Message::Text(text) = self.socket.read().expect("an answer") {
                 let answer: Value = serde_json::from_str(&text).expect("JSON");
-                assert_eq!(answer["id"], self.id, "{answer}");
+                assert_eq!(answer["id"], id, "{answer}");
                 return answer;
             }
         }

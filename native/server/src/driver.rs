@@ -15,6 +15,7 @@ mod flow;
 mod handle;
 mod limits;
 pub(crate) mod memory;
+mod pipelines;
 pub(crate) mod samples;
 mod traits;
 
@@ -46,6 +47,7 @@ pub use crate::os::clock::Clock;
 pub use crate::compat::{Hub, Network, Scout, Signals};
 
 pub(crate) use self::handle::Reading;
+pub(crate) use self::pipelines::Pipeline;
 pub(crate) use self::traits::Encoder;
 
 use self::builder::Builder;
@@ -334,6 +336,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         let present = (view.role(), view.term(), view.leader());
         if self.logged != Some(present) {
             self.logged = Some(present);
+            self.handle.0.pipelines.forget_latency();
             let (role, term, leader) = present;
             let changes = &self.handle.0.changes;
             changes.borrow_mut().settle(role, term, leader);
@@ -369,6 +372,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
         self.configuration = configuration.clone();
         drop(node);
+        self.handle.0.pipelines.forget_latency();
         self.network.set_members(&self.configuration);
     }
 }

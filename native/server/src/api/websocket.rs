@@ -42,7 +42,7 @@ use self::decoded::Decoded;
 pub(crate) use self::options::Options;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
 use super::refusal_cause::TOO_MANY_CLIENTS;
-use crate::driver::NodeHandle;
+use crate::driver::{NodeHandle, Pipeline};
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::security::Security;
 use crate::security::access_table::Access;
@@ -116,6 +116,7 @@ pub(crate) async fn serve_known(
         hub.identify(id, identity);
     }
     let mut client = Client {
+        pipeline: hub.open_pipeline(),
         hub,
         security,
         options,
@@ -195,6 +196,7 @@ struct Client {
     undecoded: Option<Message>,
     out: Rc<RefCell<Outbox>>,
     wake: Rc<Notify>,
+    pipeline: Pipeline,
     held: Option<Box<Held>>,
     /// Whether a frame has decided the encoding.
     chosen: bool,
@@ -330,7 +332,7 @@ impl Client {
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
         let waits = out.connecting || self.held.is_some() || self.undecoded.is_some();
-        !waits && !out.window.is_full(out.bytes)
+        self.pipeline.admits(out.window.unanswered()) && !waits && !out.window.is_full(out.bytes)
     }
 
     /// Handles a frame and those that have arrived after it.

@@ -1,6 +1,7 @@
 //! Hands the node's replies, events and hang-ups to the client connections, in order.
 
 use core::cell::OnceCell;
+use core::time::Duration;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
@@ -11,7 +12,7 @@ use otterkeeper_node::request::{Error, Reply};
 
 use super::builder::{Builder, Built, Job};
 use super::config_znode;
-use super::handle::{Client, Shared};
+use super::handle::{Client, Shared, Waiting};
 use crate::net::socket::closes_at_once;
 use crate::telemetry::audit::Audited;
 use crate::telemetry::incidents::{Incident, note};
@@ -130,8 +131,14 @@ fn deliver(
                     )
                 });
             }
-            if let Some(audited) = answered(client, now) {
-                record(audited, conn, &reply, &shared.node.borrow());
+            if let Some((request, took)) = answered(client, now) {
+                // A refused write may never have left this member.
+                if request.operation.is_write() && reply.result.is_ok() {
+                    shared.pipelines.record_write(took);
+                }
+                if let Some(audited) = request.audited {
+                    record(audited, conn, &reply, &shared.node.borrow());
+                }
             }
             let stored = || config_znode::stored(&shared.node);
             let reply = config_znode::shown(reply, client.sink.reader(tag), stored);
@@ -151,12 +158,12 @@ fn deliver(
     true
 }
 
-/// Times the connection's oldest request, which has its reply now. Returns what the audit log says of it.
-fn answered(client: &mut Client, now: &OnceCell<Instant>) -> Option<Audited> {
+/// Removes the connection's oldest request, which has its reply now, and times it.
+fn answered(client: &mut Client, now: &OnceCell<Instant>) -> Option<(Waiting, Duration)> {
     let waiting = client.waiting.pop_front()?;
     let took = now.get_or_init(Instant::now).duration_since(waiting.since);
     waiting.operation.durations().add(took);
-    waiting.audited
+    Some((waiting, took))
 }
 
 /// The limit that a refused write has exceeded.

@@ -12,6 +12,7 @@ use otterkeeper_node::request::{NodeRequest, Request};
 
 use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};
+use super::pipelines::Pipeline;
 use crate::net::socket::Socket;
 use crate::net::throttle::Turns;
 
@@ -64,6 +65,11 @@ impl NodeHandle {
     /// The turns that connections take for large pieces of work, weighed in bytes.
     pub(crate) fn turns(&self) -> &Rc<Turns> {
         &self.0.turns
+    }
+
+    /// A new connection's claim on the member's budget of unanswered requests.
+    pub(crate) fn open_pipeline(&self) -> Pipeline {
+        self.0.pipelines.open()
     }
 
     /// Counts a client as alive although none of its requests was passed on.

@@ -25,6 +25,7 @@ use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::limits::{Addresses, ClientLimits, Place};
+use super::pipelines::Pipelines;
 use super::traits::{ClientSink, PeerProbe};
 use crate::net::throttle::Turns;
 use crate::os::clock::Clock;
@@ -93,6 +94,7 @@ pub(super) struct Shared {
     pub(super) next_warning: Cell<Time>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
+    pub(super) pipelines: Rc<Pipelines>,
     pub(super) changes: RefCell<RoleChanges>,
     /// How many connections to clients are not over yet.
     pub(super) served: Cell<usize>,
@@ -219,6 +221,7 @@ impl NodeHandle {
             addresses: Addresses::default(),
             flow: Cell::new(flow),
             turns: Turns::new(flow.step),
+            pipelines: Rc::default(),
             changes: RefCell::default(),
             served: Cell::new(0),
             next_warning: Cell::new(Time(0)),

@@ -62,6 +62,10 @@ impl Operation {
         Self::Other,
     ];
 
+    pub(crate) const fn is_write(self) -> bool {
+        matches!(self, Self::Create | Self::Set | Self::Delete | Self::Multi)
+    }
+
     pub(crate) fn of(request: &NodeRequest) -> Self {
         let of_op = |op: &Op| match op {
             Op::Create { .. } => Self::Create,

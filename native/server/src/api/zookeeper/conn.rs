@@ -34,6 +34,7 @@ use self::outbox::{Phase, Sink};
 use super::decode::{self, op};
 use super::encode::{self, Tag};
 use super::{Server, four_letter_words};
+use crate::driver::Pipeline;
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 use crate::net::stream::Stream;
@@ -96,6 +97,7 @@ pub(super) async fn run(
     let out = Rc::new(RefCell::new(Outbox::new(server.hub.flow())));
     Socket(stream.as_raw_fd()).buffer_little(0);
     let mut conn = Connection {
+        pipeline: server.hub.open_pipeline(),
         server,
         security,
         stream,
@@ -146,6 +148,7 @@ struct Connection {
     /// Bytes that were read and not yet passed on: part of a frame, or frames that must wait.
     rest: BytesMut,
     out: Rc<RefCell<Outbox>>,
+    pipeline: Pipeline,
     stage: Stage,
     sasl: Sasl,
     /// Ends a handshake that takes too long, and a closing connection whose client takes no more bytes.
@@ -275,9 +278,10 @@ impl Connection {
 
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
+        let has_room = self.pipeline.admits(out.window.unanswered()) && !out.is_full();
         match self.stage {
             Stage::Fresh => true,
-            Stage::Open(_) => out.phase == Phase::Open && !out.is_full() && !self.is_waiting(),
+            Stage::Open(_) => out.phase == Phase::Open && has_room && !self.is_waiting(),
             Stage::Word(_) | Stage::Ending => false,
         }
     }
