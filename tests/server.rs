@@ -4,6 +4,7 @@ mod addresses;
 mod api;
 mod applications;
 mod causes;
+pub(crate) mod copies;
 mod faulty_host;
 mod flight;
 pub(crate) mod gathered;

@@ -4,4 +4,7 @@ mod backups;
 mod busy;
 mod crash;
 mod lost_log;
+pub(crate) mod memory;
 mod recover;
+mod salvage;
+pub(crate) mod scrub;

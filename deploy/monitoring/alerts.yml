@@ -48,6 +48,31 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly full.
           action: Free up space before the other members run low too.
+      - alert: OtterkeeperTreeNearlyFull
+        expr: max by (job) (otterkeeper_tree_bytes / otterkeeper_tree_limit_bytes) >= 0.8
+        labels: { severity: warning }
+        annotations:
+          summary: The tree of {{ $labels.job }} uses 80% or more of what the memory budget allows.
+          action: Run `otterkeeper doctor` as an administrator to see the largest subtrees.
+      - alert: OtterkeeperTreeFull
+        expr: max by (job) (otterkeeper_tree_full) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} refuses writes that grow the tree."
+          action: Delete znodes, or give every member more memory and raise `memory-bytes`.
+      - alert: OtterkeeperDamage
+        expr: otterkeeper_damaged == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found damage ({{ $labels.what }}) that it has not repaired."
+          action: Run `otterkeeper doctor` before you restart it.
+      - alert: OtterkeeperOldCopy
+        expr: otterkeeper_old_copy == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} runs on an old copy of its data, and does not vote."
+          action: Run `otterkeeper doctor`, and replace the member.
       - alert: OtterkeeperSlowDisk
         expr: histogram_quantile(0.99, rate(otterkeeper_log_write_seconds_bucket[5m])) > 0.5
         for: 5m

@@ -32,6 +32,7 @@ EVERYTHING = {
     "backup": {"existingClaim": "backups"},
     "monitoring": {"enabled": True},
     "antiAffinity": "preferred",
+    "memoryBudget": "512Mi",
     "settings": {
         "tls-client-auth": "need",
         "compact-entries": 2_000_000,
@@ -93,6 +94,7 @@ def test_replicas_determine_peers_and_budget():
         "tls.enabled=true",
         "backup.keep=0",
         "clusterId=x",
+        "memoryBudget=much",
         "settings.peer=x",
         "settings.tls-client-aut=need",
         "fullnameOverride=a.b",
@@ -102,10 +104,16 @@ def test_a_wrong_value_is_named(value):
     assert value.split("=")[0].split(".")[-1] in template({}, "--set", value, fails=True)
 
 
+@pytest.mark.parametrize("budget", ["2Gi", 0, 2_000_000_000])
+def test_the_memory_budget_reaches_the_server(budget):
+    setting = rf'OTTERKEEPER_MEMORY_BYTES\s+value: "{budget}"'
+    assert re.search(setting, template({"memoryBudget": budget}))
+
+
 def test_the_schema_has_the_servers_settings():
     managed = """id data listen zk-listen advertise peer join auto-join cluster-id member-secret
         admin-token accept-member-secret accept-admin-token tls-cert tls-key tls-ca allow-plain
-        metrics-listen admin-listen""".split()
+        metrics-listen admin-listen memory-bytes""".split()
     names = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs/settings.md").read_text(), re.M)
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(schema["properties"]["settings"]["properties"]) == set(names) - set(managed)

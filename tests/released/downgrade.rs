@@ -28,7 +28,8 @@ fn assert_refused(cluster: &mut Cluster, number: usize) {
     let before = fs::read(&file).expect("it has an identity");
     downgrade(cluster, number);
     assert!(!cluster.ends(number));
-    assert!(cluster.log(number)[logged..].contains("version 2"));
+    let identity: serde_json::Value = serde_json::from_slice(&before).expect("it is JSON");
+    assert!(cluster.log(number)[logged..].contains(&format!("version {}", identity["format"])));
     assert_eq!(fs::read(file).ok(), Some(before));
 }
 

@@ -110,8 +110,8 @@ fn golden_bytes_altered_do_no_harm() {
             let mut other_version = sample.to_vec();
             other_version[0] = 2;
             if kind.name == "part" {
-                // Versions 2 and 3 exist, and must have an item that needs them.
-                for _ in 2..=3 {
+                // Versions 2 to 4 exist, and must have an item that needs them.
+                for _ in 2..=4 {
                     assert_eq!(try_bytes(&kind, &other_version), Err(WireError::Malformed));
                     other_version[0] += 1;
                 }

@@ -153,8 +153,9 @@ fn raise_level(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Lo
         // The identity follows the level within a tick, and the log has it before that.
         [
             "version 2",
+            "version 3",
             "a newer version",
-            "feature level 4",
+            "feature level 5",
             "upgrade this node",
         ]
         .iter()
@@ -240,7 +241,7 @@ fn members_serve_together_with_0_1_2() {
 /// CI builds only this release.
 mod last_release {
     use super::*;
-    use crate::server::lifecycle::{run, wait_for_state};
+    use crate::server::lifecycle::{get, run, wait_for_state};
 
     #[test]
     #[ignore = "needs the server of the last release: cargo xtask test --full"]
@@ -261,6 +262,11 @@ mod last_release {
             run(&cluster, 2, "create /kept");
             assert_eq!(level(&cluster, 2), Some(4));
             cluster.wait_all();
+            let own = if two == binary() { 0 } else { 2 };
+            assert_eq!(
+                get(&cluster, own, "/api/v1/status")["memory"]["enforced"],
+                false
+            );
             cluster.stop(2);
             cluster.wipe(2, false);
             cluster.run(2);

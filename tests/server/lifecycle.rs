@@ -45,7 +45,7 @@ pub(crate) fn add(cluster: &Cluster, number: usize) -> Process {
     Process::logged("cluster add", &mut command)
 }
 
-fn doctor(cluster: &Cluster, number: usize) -> String {
+pub(crate) fn doctor(cluster: &Cluster, number: usize) -> String {
     let output = otterkeeper(&["doctor", "--server", &cluster.member(number).http]);
     String::from_utf8_lossy(&output.stdout).into_owned()
 }

@@ -431,3 +431,16 @@ fn a_second_cluster_alerts() {
     let cluster = super::lifecycle::needlessly_restored();
     Prometheus::start(&cluster).wait_for("OtterkeeperSecondHistory");
 }
+
+#[test]
+#[ignore = "needs Prometheus: cargo xtask test --full"]
+fn a_full_tree_damage_and_an_old_copy_alert() {
+    use crate::storage::{memory, scrub};
+
+    let full = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
+    memory::run_away(&full.member(0).zk, "/item-", 100_000, memory::SEQUENTIAL);
+    Prometheus::start(&full).wait_for("OtterkeeperTreeNearlyFull");
+    Prometheus::start(&full).wait_for("OtterkeeperTreeFull");
+    Prometheus::start(&scrub::without_directory()).wait_for("OtterkeeperDamage");
+    Prometheus::start(&super::copies::two_old_copies()).wait_for("OtterkeeperOldCopy");
+}

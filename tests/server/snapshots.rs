@@ -75,7 +75,7 @@ async fn a_new_member_receives_a_compressed_snapshot() {
 }
 
 #[test]
-fn a_tree_is_not_repacked_while_a_snapshot_or_an_export_shares_it() {
+fn an_export_postpones_repacking_and_a_dead_member_does_not() {
     let mut cluster = Cluster::start_with(3, &["--compact-bytes=8000000", "--keep-bytes=0"]);
     let leader = cluster.wait_for_leader();
     let (exporter, absent) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -95,11 +95,9 @@ fn a_tree_is_not_repacked_while_a_snapshot_or_an_export_shares_it() {
     // A quiet member repacks in the turn after its snapshot.
     sleep(Duration::from_secs(8));
     let has_repacked = |cluster: &Cluster, member| cluster.log(member).contains("repacked");
-    assert!(!has_repacked(&cluster, leader));
     assert!(!has_repacked(&cluster, exporter));
 
     drop(export);
-    cluster.run(absent);
     let both = || [leader, exporter].map(|member| has_repacked(&cluster, member));
     wait_until("both have repacked", both, |it| *it == [true; 2]);
 }

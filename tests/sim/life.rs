@@ -30,7 +30,7 @@ fn every_life_keeps_one_history() {
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     assert!(
-        only.is_some() || states.len() == 12,
+        only.is_some() || states.len() == 13,
         "reached only {states:?}"
     );
 }

@@ -5,6 +5,7 @@
 
 mod disk;
 mod mark;
+mod repair;
 
 use core::time::Duration;
 use std::sync::Arc;

@@ -55,7 +55,8 @@ fn one_directory_makes_a_new_cluster() {
     cluster.kill(2);
     let (done, _) = does(&recover);
     assert!(done.contains("a new single-member cluster"), "{done}");
-    fails(&recover, "already a single-member cluster");
+    // A single member can be recovered too, as a copy of its directory must be.
+    does(&recover);
 
     cluster.run(0);
     cluster.wait_until_up(0);
@@ -193,7 +194,7 @@ fn run_alone(cluster: &mut Cluster, number: usize) {
 }
 
 /// Every file below a folder, with its contents.
-fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(super) fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let entries = fs::read_dir(folder).expect("it is a folder");
     let paths = entries.map(|entry| entry.expect("it can be read").path());
     let read = |path: PathBuf| match fs::read(&path) {

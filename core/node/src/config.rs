@@ -36,7 +36,13 @@ pub const RESERVE_WAIT: Span = Span::from_ms(10);
 pub const APPLY_LATER_FROM: u32 = 32;
 
 /// The newest feature level that this version supports (docs/design-rules.md#feature-levels).
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
+
+/// The feature level from which new sessions get passwords that a copy of the data does not repeat.
+pub(crate) const SALTED_PASSWORDS_LEVEL: u32 = 5;
+
+/// A cluster that is founded at this feature level or above enforces its default memory budget.
+pub(crate) const MEMORY_BUDGET_LEVEL: u32 = 5;
 
 /// The feature level from which a membership change lasts until it is met or cancelled.
 pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
@@ -173,8 +179,8 @@ pub struct NodeConfig {
     pub waiting_reads: u32,
     /// Bytes of one snapshot part.
     pub snapshot_part_bytes: u64,
-    /// Encoded bytes of the log in memory at which a snapshot is taken. A log that is shorter than the last
-    /// snapshot, or than twice `keep_bytes`, waits.
+    /// Encoded bytes of the log in memory at which a snapshot is taken. It must also exceed twice
+    /// `keep_bytes`, and be in proportion to the tree (docs/design-rules.md#snapshots).
     pub compact_bytes: u64,
     /// Entries of the log in memory at which a snapshot is taken. A large tree waits for more
     /// (docs/design-rules.md#snapshots).

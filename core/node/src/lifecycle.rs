@@ -14,12 +14,13 @@
 //! | a provisional cluster starts serving | `member::establish_if_joined` |
 //! | the leader adds a server by itself | `recruiting::recruit` |
 //! | an operator changes the members | `changes::ChangeCheck` |
-//! | an old copy stops | `old_copies::stop_if_old_copy` |
+//! | an old copy stands aside, or stops | `old_copies::refuse_if_old_copy` |
 //! | a mirror takes over | `take_over::obstacles` |
 //! | a cluster yields to an older one | `rivals::may_yield` |
 
 mod admission;
 mod changes;
+mod clones;
 mod contacts;
 mod founding;
 mod greeting;
@@ -43,6 +44,7 @@ use alloc::vec::Vec;
 
 pub use self::admission::Connected;
 pub use self::changes::{ChangeCheck, check_quorum};
+use self::clones::Twin;
 use self::contacts::Contacts;
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
@@ -52,8 +54,8 @@ pub use self::record::{
     Cluster, Founder, History, Mirror, Origin, Ports, Record, Stage, State, Uid,
 };
 pub use self::recruiting::Applicant;
-pub use self::rivals::KEEP_ONE_CLUSTER;
 use self::rivals::Rival;
+pub use self::rivals::{KEEP_ONE_CLUSTER, keep_successor};
 pub use self::settings::{Intent, Settings, ZooKeeperFiles};
 pub use self::status::{Phase, Remedy, Status, add_command};
 pub use self::take_over::{Held, Observation, PortState, PortTest, Survey, TakeOver, Task, Wish};
@@ -76,6 +78,11 @@ pub struct Lifecycle {
     started: Time,
     now: Time,
     has_stopped: bool,
+    /// Whether this process has known a leader.
+    has_served: bool,
+    /// Whether it started at another address than the configuration had for it, once that is known.
+    has_moved: Option<bool>,
+    twins: BTreeMap<NodeId, Twin>,
     contacts: Contacts,
     acknowledged: Acknowledged,
     /// The connected peers that are empty, with the newest feature level that each supports.
@@ -191,6 +198,7 @@ impl Lifecycle {
             self.review_applicants(node);
         }
         self.forget_old_rivals();
+        self.forget_old_twins();
         self.greet_due(node);
         self.log_status(node);
     }

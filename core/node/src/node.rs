@@ -14,7 +14,7 @@ mod io;
 mod leader;
 mod outage;
 mod replica;
-mod snapshots;
+pub(crate) mod snapshots;
 mod view;
 
 use alloc::string::String;
@@ -243,6 +243,7 @@ impl Node {
         self.carry_out(&mut effects);
         self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
         self.apply_committed();
+        self.replica.raft.is_log_full = self.snapshots.is_log_full(&self.replica);
         self.lead();
         self.members
             .step(&mut self.replica, &self.snapshots, &mut effects);
@@ -377,8 +378,9 @@ impl Node {
                     replica.out.push(NodeOutput::Write { id, records })
                 }
                 Effect::Send { to, mut message } => {
-                    self.snapshots.amend(&mut message, replica);
-                    replica.send(to, PeerMessage::Raft(message));
+                    if self.snapshots.amend(to, &mut message, replica) {
+                        replica.send(to, PeerMessage::Raft(message));
+                    }
                 }
                 Effect::Note(note) => replica.out.push(NodeOutput::Note(Note::Raft(note))),
                 Effect::Halt(why) => replica.halt(why),

@@ -194,6 +194,8 @@ pub struct Raft {
     peer_promises: Vec<PeerPromise>,
     /// Whether a slow but steady learner may become a voter, as it may from feature level 4 on.
     pub(crate) promotes_slow_learners: bool,
+    /// Whether new entries must wait for the snapshot that is about to shorten the log.
+    pub(crate) is_log_full: bool,
     /// The read index requests of this node.
     read_index_requests: ReadIndexRequests,
     /// The last heartbeat round in any leadership of this node.
@@ -300,6 +302,7 @@ impl Raft {
             promise: Promise::default(),
             peer_promises: Vec::new(),
             promotes_slow_learners: false,
+            is_log_full: false,
             read_index_requests: ReadIndexRequests::new(seed),
             round: 0,
             ballot: 0,
@@ -446,7 +449,7 @@ impl Raft {
             return Err(Refusal::TransferringLeadership);
         }
         let entry = self.next_own(payload);
-        if !self.has_room(&entry) {
+        if self.is_log_full || !self.has_room(&entry) {
             return Err(Refusal::Busy);
         }
         let (id, bytes) = (entry.id, entry.encoded_bytes());

@@ -38,6 +38,10 @@ resources:
     cpu: 500m
     memory: 512Mi
 
+# The memory that each member may use, such as 2Gi; the tree may fill about a quarter of it. If empty,
+# a new cluster uses resources.limits.memory or else the node's memory, and an existing one only warns.
+memoryBudget: ""
+
 # How long a pod may take to read its log before it is restarted.
 startupSeconds: 600
 

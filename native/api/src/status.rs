@@ -97,6 +97,11 @@ pub struct Summary {
     pub disk_nearly_full: bool,
     /// Whether clients may only read and delete, because the disks of too many members are nearly full.
     pub only_deletes: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory: Option<Memory>,
+    /// The IDs of the clusters that `recover` has replaced by this one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub supersedes: Vec<String>,
     /// Present while the cluster is a read-only mirror of a ZooKeeper ensemble.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mirror: Option<Mirror>,
@@ -123,13 +128,58 @@ pub struct Warning {
     pub message: String,
 }
 
+/// How much of the memory budget the tree uses.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Memory {
+    /// The memory that this member may use, or null without a limit.
+    pub budget_bytes: Option<u64>,
+    /// The size of the tree as the budget counts it.
+    pub tree_bytes: u64,
+    /// The largest tree that the voters' budgets allow.
+    pub tree_limit_bytes: Option<u64>,
+    /// Whether the limit refuses writes. Otherwise, it only causes warnings.
+    pub enforced: bool,
+    /// Only for those who may take a backup, and only from 80 % of the limit on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub largest_subtrees: Vec<Subtree>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Subtree {
+    pub path: String,
+    pub znodes: u64,
+    /// An estimate of its share of `tree_bytes`.
+    pub bytes: u64,
+}
+
+impl Memory {
+    #[must_use]
+    pub fn is_nearly_full(&self) -> bool {
+        self.tree_limit_bytes
+            .is_some_and(|limit| self.tree_bytes >= limit / 5 * 4)
+    }
+
+    /// Whether writes that grow the tree are refused.
+    #[must_use]
+    pub fn is_full(&self) -> bool {
+        self.enforced
+            && self
+                .tree_limit_bytes
+                .is_some_and(|limit| self.tree_bytes >= limit)
+    }
+}
+
 /// Where a server is on its way into a cluster, or out of one.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Lifecycle {
     /// `listening`, `forming`, `comparing`, `waiting`, `filling`, `provisional`, `joining`,
-    /// `mirroring`, `switching`, `member`, `removed` or `yielded`.
+    /// `mirroring`, `switching`, `member`, `removed`, `yielded` or `old-copy`.
     pub state: String,
     /// What the server waits for, and what to do.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -140,6 +190,12 @@ pub struct Lifecycle {
 }
 
 impl Warning {
+    /// The tree has reached 80 % of what the memory budget allows.
+    pub const TREE_NEARLY_FULL: &str = "tree_nearly_full";
+    /// Writes that grow the tree are refused.
+    pub const TREE_FULL: &str = "tree_full";
+    /// A file, or the data in memory, is damaged and has not been repaired.
+    pub const DAMAGE: &str = "damage";
     /// With an empty disk, the server's settings could found a second cluster.
     pub const COULD_FOUND_RIVAL: &str = "could_found_rival";
     /// Another cluster counts the server as a member.

@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster_report;
 pub mod http;
+mod largest_subtrees;
 pub(crate) mod refusal_cause;
 pub(crate) mod warnings;
 pub mod websocket;

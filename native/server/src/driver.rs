@@ -4,6 +4,7 @@
 //! bytes, no sockets and no members.
 
 pub(crate) mod backup;
+pub(crate) mod budget;
 mod builder;
 mod changes;
 mod config_znode;

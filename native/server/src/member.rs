@@ -7,6 +7,7 @@ mod load;
 pub mod mirror;
 mod ports;
 mod preview;
+mod scrubber;
 mod start;
 mod stop;
 mod stray_data;
@@ -22,10 +23,12 @@ use otterkeeper_node::lifecycle::Intent;
 use tokio::task::spawn_local;
 
 use self::ports::{Ports, listed_settings};
+use self::scrubber::Scrubber;
 use self::start::{Start, unusable};
 use self::stop::{StopSignals, leave};
 use crate::api::http::{self, Site};
 use crate::api::zookeeper::Monitor;
+use crate::driver::budget::Budget;
 use crate::driver::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
 use crate::migration::follower::Follower;
@@ -241,6 +244,13 @@ async fn start_node(
     let mut config = server.node.clone();
     config.replica = peers.identity().replica.number();
     config.members = peers.life(|life, _| life.founding_members());
+    let is_new = peers.life(|life, _| life.record().history().is_some_and(|it| it.limits_memory));
+    let (budget, mut flight_bytes) = (
+        Budget::new(server.memory_bytes, is_new),
+        server.flight_bytes,
+    );
+    budget.fit(&mut config, &mut flight_bytes);
+    peers.set_budget(budget);
     let mut clock = Clock::start();
     if config.lease_reads {
         clock.keep_within(config.clock_drift_per_mille);
@@ -249,10 +259,22 @@ async fn start_node(
     let node = load::node(server.data.clone(), config, store.boot, clock.now()).await?;
     let signals = Arc::<DiskStatus>::default();
     let disk = Disk::start(store.wal, store.snapshots, &signals)?;
+    let log = disk.inspector();
     let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.transport());
     let snapshots = server.data.join("snapshots");
-    hub.flight().begin(server.flight_bytes, snapshots.clone());
+    hub.flight().begin(flight_bytes, snapshots.clone());
     spawn_local(memory::free_when_calm(hub.clone(), snapshots));
+    spawn_local(peers.clone().watch_memory(hub.clone()));
+    spawn_local(peers.clone().watch_soundness(hub.clone()));
+    if !server.scrub_interval.is_zero() {
+        let scrubber = Scrubber {
+            data: server.data.clone(),
+            hub: hub.clone(),
+            peers: peers.clone(),
+            log,
+        };
+        spawn_local(scrubber.run(server.scrub_interval));
+    }
     backup::start(&server.backups, &cluster.id, &hub);
     Ok((driver, hub))
 }

@@ -14,8 +14,8 @@
 //! **Recognition.** Anything that can reach this port can claim to be a member. `credentials` tells members from others,
 //! if the settings give them something to prove.
 //!
-//! **Moving.** A member is dialled at its address in the configuration and at the one on the command line, in
-//! turn. `relocation` brings the configuration up to date.
+//! **Moving.** The lifecycle chooses between a member's address in the configuration and the one in
+//! the peer list. `relocation` brings the configuration up to date.
 
 mod disk_space;
 mod greeting;
@@ -24,7 +24,9 @@ mod lifecycle;
 mod link;
 mod log_limit;
 mod membership;
+mod memory;
 mod question;
+mod soundness;
 #[cfg(test)]
 mod tests;
 mod wire;
@@ -32,6 +34,7 @@ mod wire;
 use core::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Instant;
 
 use otterkeeper_api::take_over::Switch;
 use otterkeeper_node::base::id::NodeId;
@@ -54,13 +57,14 @@ use self::log_limit::Warnings;
 use self::membership::relocation::Said;
 pub(crate) use self::membership::relocation::own_address;
 pub(crate) use self::question::NotAsked;
-use self::question::{Answerer, Questions};
+use self::question::{Answerer, Questions, Suspicion};
 use self::wire::compression::Compressor;
 pub(crate) use self::wire::credentials::{Channel, NONCE};
 use self::wire::lane::{Lane, LaneKind};
 use self::wire::last_append::LastAppend;
 pub(crate) use self::wire::traffic::LinkView;
 use self::wire::traffic::Traffic;
+use crate::driver::budget::Budget;
 use crate::driver::{NodeHandle, Transport};
 use crate::net::transport::Gate;
 use crate::os::clock::Clock;
@@ -88,6 +92,7 @@ struct Shared {
     process: RefCell<Option<Process>>,
     warnings: Warnings,
     room: Room,
+    budget: Cell<Budget>,
     /// How connections to and from peers are protected.
     gate: Rc<Gate>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
@@ -126,6 +131,10 @@ struct Peer {
     clock: Cell<Option<i64>>,
     /// Whether the peer's disk is nearly full, as it says.
     lacks_room: Cell<bool>,
+    /// The largest tree that the peer's memory budget allows, from its last handshake.
+    tree_limit: Cell<Option<u64>>,
+    /// Its last report of bad data, and when that came.
+    suspicion: Cell<Option<(Suspicion, Instant)>>,
     /// Seconds without both connections.
     silent: Cell<u32>,
     /// Whether the loss of the peer is in the log of this member.
@@ -207,6 +216,7 @@ impl Peers {
             process: RefCell::default(),
             warnings: Warnings::default(),
             room: Room::default(),
+            budget: Cell::default(),
             gate,
             members: RefCell::default(),
             logged: RefCell::default(),
@@ -220,6 +230,10 @@ impl Peers {
 
     pub(crate) fn identity(&self) -> Identity {
         self.0.identity.borrow().clone()
+    }
+
+    pub(crate) fn data(&self) -> &DataDir {
+        &self.0.data
     }
 
     /// As `addresses`, but where administrators reach the members.
@@ -379,6 +393,8 @@ impl Peer {
             process: RefCell::default(),
             clock: Cell::default(),
             lacks_room: Cell::default(),
+            tree_limit: Cell::default(),
+            suspicion: Cell::default(),
             silent: Cell::default(),
             is_reported: Cell::default(),
             traffic: Traffic::default(),

@@ -44,6 +44,7 @@ pub use crate::security::{ClientCertificates, Part, Secret, Security};
 pub use crate::compat::Server;
 
 use self::setting::Value;
+use crate::driver::budget;
 use crate::os::address::{host_of, is_any};
 
 /// Values that were given for settings, by the name of the setting and not yet checked.
@@ -95,7 +96,12 @@ impl Settings {
                     let items: Vec<String> = values.iter().map(quoted).collect();
                     format!("[{}]", items.join(", "))
                 }
-                Value::Number(..) | Value::Switch(_) | Value::Flag(_) => values.concat(),
+                Value::Size(..) if values.concat().parse::<u64>().is_err() => {
+                    quoted(values.first()?)
+                }
+                Value::Number(..) | Value::Size(..) | Value::Switch(_) | Value::Flag(_) => {
+                    values.concat()
+                }
                 Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => {
                     quoted(values.first()?)
                 }
@@ -206,6 +212,14 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     if node.session_max < node.session_min {
         wrong.push("--session-max-ms must be at least --session-min-ms".into());
     }
+    // A request is in memory several times on its way through the log.
+    let least_memory = budget::LEAST_BYTES.max(16 * u64::from(node.request_bytes));
+    if server
+        .memory_bytes
+        .is_some_and(|bytes| (1..least_memory).contains(&bytes))
+    {
+        wrong.push("--memory-bytes must be at least 128MiB and 16 times --request-bytes, or 0 for no limit".into());
+    }
     let least_reserve = 2 * u64::from(node.request_bytes);
     if SHORT_REQUEST_BYTES < node.request_bytes && (1..least_reserve).contains(&server.disk_reserve)
     {
@@ -234,10 +248,14 @@ impl TryFrom<toml::Table> for Settings {
 /// The texts of a TOML value, if it has the type of the setting.
 fn texts(wanted: &Value, value: toml::Value) -> Option<Vec<String>> {
     let text = match (wanted, value) {
-        (Value::Number(..), toml::Value::Integer(number)) => number.to_string(),
+        (Value::Number(..) | Value::Size(..), toml::Value::Integer(number)) => number.to_string(),
         (Value::Switch(_) | Value::Flag(_), toml::Value::Boolean(on)) => on.to_string(),
         (
-            Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_),
+            Value::Text(_)
+            | Value::Path(_)
+            | Value::Address(_)
+            | Value::Secret(_)
+            | Value::Size(..),
             toml::Value::String(text),
         ) => text,
         (Value::List(_), toml::Value::Array(items)) => {
@@ -251,6 +269,7 @@ fn texts(wanted: &Value, value: toml::Value) -> Option<Vec<String>> {
 fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Number(..) => "a number",
+        Value::Size(..) => "a number, or a string such as \"64MiB\"",
         Value::Switch(_) | Value::Flag(_) => "true or false",
         Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => "a string",
         Value::List(_) => "an array of strings",
@@ -316,6 +335,7 @@ fn arg(setting: &Setting) -> Arg {
             .value_delimiter(',')
             .action(ArgAction::Append),
         Value::Number(..)
+        | Value::Size(..)
         | Value::Text(_)
         | Value::Path(_)
         | Value::Address(_)
@@ -532,5 +552,32 @@ mod tests {
             .find(|arg| *arg.get_id() == "heartbeat-ms");
         let variable = arg.and_then(Arg::get_env).unwrap();
         assert_eq!(variable, "OTTERKEEPER_HEARTBEAT_MS");
+    }
+
+    #[test]
+    fn sizes_take_units() {
+        let read = |value: &str| {
+            let settings = parse(&format!("id = 1\ndata = 'd'\nmemory-bytes = {value}"))?;
+            parse(&settings.to_toml())?
+                .into_setup()
+                .map(|it| it.memory_bytes)
+        };
+        for (value, bytes) in [
+            ("0", 0),
+            ("'400MiB'", 400 << 20),
+            ("'1.5Gi'", 3 << 29),
+            ("'2 GB'", 2_000_000_000),
+        ] {
+            assert_eq!(read(value).unwrap(), Some(bytes), "{value}");
+        }
+        for value in ["400", "-1", "'much'", "''", "'1,5GiB'"] {
+            assert!(
+                read(value)
+                    .unwrap_err()
+                    .to_string()
+                    .contains("--memory-bytes"),
+                "{value}"
+            );
+        }
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 #[cfg_attr(not(feature = "tls"), allow(dead_code))]
 pub(crate) mod certificate_expiry;
+pub(crate) mod damage;
 pub(crate) mod durations;
 pub(crate) mod flight_recorder;
 pub(crate) mod incidents;

@@ -11,7 +11,7 @@ use self::clients::Clients;
 use self::machines::{Machines, runbook, runbooks};
 
 /// The sections that the tests below follow.
-const FOLLOWED: [&str; 13] = [
+const FOLLOWED: [&str; 14] = [
     "add-a-learner",
     "add-a-member",
     "back-up",
@@ -23,6 +23,7 @@ const FOLLOWED: [&str; 13] = [
     "replace-a-damaged-directory",
     "replace-a-lost-disk",
     "restore-a-backup",
+    "salvage-a-damaged-directory",
     "save-the-writes-of-a-halted-member",
     "with-zookeepers-reconfig",
 ];
@@ -222,4 +223,24 @@ fn a_member_without_a_leader_is_read() {
         .operator
         .type_in("# On machines 2 and 3\nsystemctl start otterkeeper");
     assert_eq!(clients.finish(&machines).missing, Vec::<u64>::new());
+}
+
+#[test]
+fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
+    let mut machines = Machines::start();
+    machines
+        .operator
+        .type_in("otterkeeper create /kept precious --server 10.0.0.1:8080");
+    for id in 1..=3 {
+        machines.operator.stop(id);
+        let log = machines
+            .operator
+            .on(id, "/var/lib/otterkeeper/data/log/0000000000000001.wal");
+        crate::storage::scrub::flip(log.as_ref(), 550);
+    }
+    let said = machines.follow("salvage-a-damaged-directory");
+    assert!(said.contains("nothing is missing"), "{said}");
+    machines
+        .operator
+        .wait_for_output("otterkeeper get /kept", "precious");
 }

@@ -188,6 +188,12 @@ impl Cluster {
         self.members[number].log.read()
     }
 
+    /// Waits until a member has logged these words.
+    #[track_caller]
+    pub fn wait_for_log(&self, number: usize, words: &str) {
+        wait_until(words, || self.log(number), |log| log.contains(words));
+    }
+
     /// The process id of a running member.
     #[must_use]
     pub fn process(&self, number: usize) -> u32 {

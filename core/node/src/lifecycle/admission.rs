@@ -5,7 +5,6 @@ use alloc::string::String;
 
 use super::greeting::{Greeting, Process, Refusal};
 use super::record::{State, Uid};
-use super::rivals::KEEP_ONE_CLUSTER;
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
 use crate::base::time::Time;
@@ -43,7 +42,8 @@ impl Lifecycle {
             )));
         }
         if let Some(connected) = connected {
-            self.refuse_twin(peer, connected)?;
+            self.refuse_twin(peer, connected)
+                .inspect_err(|refusal| self.note_twin(peer, &refusal.sentence))?;
         }
         self.note_rival(peer, node);
         self.compare_levels(peer, node)
@@ -53,7 +53,11 @@ impl Lifecycle {
             (State::Empty | State::Waiting(_), None) => self.meet_empty(peer),
             (State::Empty | State::Waiting(_), Some(theirs)) => self.meet_cluster(theirs, peer),
             (State::Member(ours), Some(theirs)) if ours.cluster.id != theirs.id => Err(format!(
-                "members {from} and {own} belong to different clusters: {KEEP_ONE_CLUSTER}"
+                "members {from} and {own} belong to different clusters: {}",
+                self.advice_on_rivals()
+            )),
+            (State::Member(_), _) if self.is_old_copy() => Err(format!(
+                "member {own} runs on an old copy of its data: see its log"
             )),
             (State::Member(_), _) => return self.admit_member(peer, node),
             (State::Yielded { .. }, _) => Err(format!(
@@ -97,7 +101,9 @@ impl Lifecycle {
                 r#final: true,
             });
         }
-        self.stop_if_old_copy(peer, node)?;
+        self.refuse_proven_twin(peer, node)?;
+        self.refuse_if_old_copy(peer, node)?;
+        self.clear_twin(peer);
         if node.configuration_index() < since {
             self.emit(Output::Reach(peer.members.clone()));
         }

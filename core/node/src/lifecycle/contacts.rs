@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::greeting::{Greeting, NoReply, Process};
 use super::record::State;
-use super::{Lifecycle, Output};
+use super::{Addresses, Lifecycle, Output};
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::node::View;
@@ -60,6 +60,11 @@ impl Lifecycle {
         self.contacts.by_address.get(&(id, address))?.reply.as_ref()
     }
 
+    pub(super) fn reply_from(&self, id: NodeId, address: &str) -> Option<&Greeting> {
+        let contact = self.contacts.by_address.get(&(id, address.into()))?;
+        contact.reply.as_ref()?.as_ref().ok()
+    }
+
     pub(super) fn replies(&self) -> impl Iterator<Item = &Greeting> {
         self.settings
             .others()
@@ -88,7 +93,11 @@ impl Lifecycle {
             // A member without a connection may have lost its disk, and be about to found a rival.
             let members = node.configuration().members().iter();
             let away = members.filter(|it| !self.contacts.linked.contains_key(&it.id));
-            targets.extend(away.map(|it| (it.id, it.address.clone())));
+            for member in away {
+                let address = self.replacement(member.id, &member.address);
+                targets.insert((member.id, address.unwrap_or(&member.address).clone()));
+            }
+            targets.extend(self.listed_strangers(node));
             targets.extend(
                 self.candidates(node)
                     .into_iter()
@@ -97,6 +106,20 @@ impl Lifecycle {
         }
         targets.retain(|(id, address)| *id != self.settings.id && !address.is_empty());
         targets
+    }
+
+    /// The listed servers that were never members, if they are at least half of the list. They may
+    /// have founded clusters of their own before they got this list.
+    fn listed_strangers(&self, node: View<'_>) -> Addresses {
+        let members = node.machine().members();
+        let mut strangers = self.settings.listed.clone();
+        strangers.retain(|id, _| {
+            node.configuration().member(*id).is_none() && !members.was_removed(*id)
+        });
+        if 2 * strangers.len() < self.settings.listed.len() || !node.is_voter() {
+            strangers.clear();
+        }
+        strangers
     }
 
     pub(super) fn greet_due(&mut self, node: Option<View<'_>>) {

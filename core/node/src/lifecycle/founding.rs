@@ -10,7 +10,7 @@ use super::record::{Cluster, Founder, History, Origin, State};
 use super::{Lifecycle, Output};
 use crate::base::id::Index;
 use crate::base::time::Span;
-use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::config::{FEATURE_LEVEL, Flaw, MEMORY_BUDGET_LEVEL};
 use crate::members::{Configuration, Member, MemberRole};
 
 /// The shortest discovery with `auto-join`, whose clusters outgrow their peer lists unattended.
@@ -74,6 +74,7 @@ impl Lifecycle {
             ));
         }
         let supported = self.empty_peers.values().map(|(_, level)| *level);
+        let level = supported.fold(FEATURE_LEVEL, u32::min);
         self.become_member(History {
             cluster: Cluster {
                 id: self.spare_cluster,
@@ -81,7 +82,8 @@ impl Lifecycle {
             },
             origin: Origin::Empty,
             founded_at: Some(self.now),
-            level: supported.fold(FEATURE_LEVEL, u32::min),
+            level,
+            limits_memory: level >= MEMORY_BUDGET_LEVEL,
             ..History::default()
         });
     }
@@ -151,6 +153,8 @@ impl Lifecycle {
                 },
                 founded_at: peer.age.map(|age| self.now - age),
                 level: peer.level,
+                limits_memory: peer.limits_memory,
+                supersedes: peer.supersedes.clone(),
                 awaited: Some(peer.awaited.clone()).filter(|it| !it.is_empty()),
                 import,
                 ..History::default()

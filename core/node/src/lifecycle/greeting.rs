@@ -56,6 +56,10 @@ pub struct Greeting {
     pub level: u32,
     pub serves: bool,
     pub yielded_to: Option<Uid>,
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub limits_memory: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub supersedes: Vec<Uid>,
     /// The servers that a provisional cluster waits for.
     pub awaited: Vec<NodeId>,
     pub import: Option<Import>,
@@ -155,6 +159,8 @@ impl Lifecycle {
             level: self.level(node),
             serves: is_ready && !self.is_provisional() && yielded_to.is_none(),
             yielded_to,
+            limits_memory: history.is_some_and(|it| it.limits_memory),
+            supersedes: self.supersedes().to_vec(),
             awaited: self.awaited(),
             import: history.and_then(|it| it.import.clone()),
             since: node.map_or(0, |it| it.configuration_index().0),

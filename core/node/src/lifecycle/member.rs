@@ -35,6 +35,8 @@ impl Lifecycle {
         inputs.extend(links.map(|(&peer, &length)| NodeInput::PeerPromise { peer, length }));
         if matches!(self.record.state, State::Yielded { .. }) {
             inputs.push(NodeInput::Yield);
+        } else if self.is_old_copy() {
+            inputs.push(NodeInput::OldCopy);
         } else if self.is_provisional() {
             inputs.push(NodeInput::Provisional(true));
         }
@@ -42,6 +44,8 @@ impl Lifecycle {
     }
 
     pub(super) fn follow_node(&mut self, node: View<'_>) {
+        self.has_moved = self.has_moved.or_else(|| self.is_elsewhere(node));
+        self.has_served |= node.leader().is_some();
         self.establish_if_joined(node, None);
         self.follow_mirror(node);
         let level = self.level(Some(node));
@@ -56,7 +60,7 @@ impl Lifecycle {
     /// Ends the provisional state for good, so that no later peer list can stop this cluster.
     /// `peer` is an admitted member, which may know more.
     pub(super) fn establish_if_joined(&mut self, node: View<'_>, peer: Option<&Greeting>) {
-        if !self.is_provisional() {
+        if !self.is_provisional() || self.is_old_copy() {
             return;
         }
         let awaited = self.awaited();

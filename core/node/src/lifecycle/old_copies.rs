@@ -2,15 +2,16 @@
 //! forgotten votes and entries, so members tell each other what every replica has acknowledged.
 
 use alloc::collections::BTreeMap;
+use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
-use super::Lifecycle;
 use super::greeting::{Greeting, Refusal};
 use super::record::Uid;
+use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
 use crate::config::Flaw;
-use crate::node::View;
+use crate::node::{NodeInput, View};
 use crate::raft::halt::Halt;
 
 /// The first half of a replica ID, which is all that fits into a ping.
@@ -68,8 +69,18 @@ impl Lifecycle {
         }
     }
 
-    /// Stops this server if it lacks an entry that it has acknowledged.
-    pub(super) fn stop_if_old_copy(
+    pub(super) fn forgotten(&self) -> Option<Index> {
+        self.record.history()?.forgotten
+    }
+
+    /// Whether this server is known to be an old copy. It then stays up, but takes no part.
+    #[must_use]
+    pub fn is_old_copy(&self) -> bool {
+        self.forgotten().is_some()
+    }
+
+    /// Takes this server out of the cluster if it lacks an entry that it has acknowledged.
+    pub(super) fn refuse_if_old_copy(
         &mut self,
         peer: &Greeting,
         node: View<'_>,
@@ -81,8 +92,26 @@ impl Lifecycle {
         if !is_about_us || last >= commit {
             return Ok(());
         }
+        let has_served = self.has_served || node.leader().is_some();
+        // A clone of the cluster has the same replicas, but its entries are not ours.
+        let may_be_clone = self.is_at_unknown_address(peer, node);
+        if may_be_clone && has_served {
+            let sentence = format!(
+                "{} claims to be member {}, and knows of entries that this cluster lacks: stop it \
+                 if it is a clone. If it is that member, this one is an old copy",
+                peer.address, peer.from
+            );
+            self.note_twin(peer, &sentence);
+            return Err(Refusal::temporary(sentence));
+        }
         let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
-        self.stop(sentence.clone());
+        if self.settings.authenticates_peers && !has_served && !may_be_clone {
+            self.amend(Output::Store, |own| own.forgotten = Some(commit));
+            self.emit(Output::Tell(NodeInput::OldCopy));
+            self.announce();
+        } else {
+            self.stop(sentence.clone());
+        }
         Err(Refusal::temporary(sentence))
     }
 }

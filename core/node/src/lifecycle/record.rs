@@ -60,6 +60,15 @@ pub struct History {
     /// Whether a release up to 0.1.2 set this member up. Those read ZooKeeper's files differently.
     #[serde(default)]
     pub is_inherited: bool,
+    /// Whether the default memory budget refuses writes. Otherwise it only warns.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub limits_memory: bool,
+    /// The clusters that `recover` has replaced by this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub supersedes: Vec<Uid>,
+    /// An entry that this replica has acknowledged but lacks, which makes it an old copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forgotten: Option<Index>,
 }
 
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -158,7 +167,8 @@ impl Record {
         self.history()?.mirror.as_ref()
     }
 
-    pub(super) const fn is_empty(&self) -> bool {
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
         matches!(self.state, State::Empty | State::Waiting(_))
     }
 }

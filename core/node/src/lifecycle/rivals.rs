@@ -3,6 +3,7 @@
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::fmt::Display;
 
 use super::greeting::Greeting;
 use super::record::{History, Origin, State, Uid};
@@ -17,6 +18,16 @@ pub const KEEP_ONE_CLUSTER: &str = "keep one of them, normally the older one, ev
     leader now. Stop all other servers, move their data directories aside, start them again, and \
     run `otterkeeper cluster add`, or `cluster replace` for a member's ID";
 
+/// The way out if `recover` has made one of two clusters from the other.
+#[must_use]
+pub fn keep_successor(new: impl Display, old: impl Display) -> String {
+    format!(
+        "cluster {new} was recovered from cluster {old}, and supersedes it. Stop the servers of \
+         {old}, move their data directories aside, start them again, and run `otterkeeper cluster \
+         add`"
+    )
+}
+
 /// A rival is forgotten after this time without a handshake. One of 0.1.2 dials every 3 s.
 const FORGET_AFTER: Span = Span::from_ms(4_000);
 /// A cluster that has served for this long may be the one that is wanted, so it no longer yields.
@@ -30,7 +41,11 @@ pub(super) struct Rival {
     has_served: bool,
     /// Whether its cluster lists this server's ID and address.
     claims_us: bool,
+    /// Whether it is in this server's peer list, and this server in its own.
+    is_listed: bool,
     is_older: bool,
+    /// The new and the old cluster, if one of the two has replaced the other.
+    succession: Option<[Uid; 2]>,
     /// Whether it is one of our own members, which has yielded to that cluster.
     has_yielded: bool,
     met_at: Time,
@@ -62,6 +77,8 @@ impl Lifecycle {
                 cluster,
                 has_served: true,
                 claims_us: false,
+                is_listed: false,
+                succession: None,
                 is_older: true,
                 has_yielded: true,
                 met_at: self.now,
@@ -77,10 +94,25 @@ impl Lifecycle {
             let is_older = self
                 .age()
                 .is_some_and(|ours| peer.age.is_none_or(|theirs| theirs > ours));
+            let is_listed = has_served
+                && peer.listed.contains(&id)
+                && (self.settings.listed.get(&peer.from) == Some(&peer.address)
+                    || self.replies().any(|it| it.replica == peer.replica));
+            // A recovery that has never served does not outrank an original that still does.
+            let has_leader = node.is_some_and(|it| it.leader().is_some());
+            let succession = if own.supersedes.contains(&cluster) {
+                (!self.is_provisional() || !peer.serves).then_some([own.cluster.id, cluster])
+            } else if peer.supersedes.contains(&own.cluster.id) {
+                (has_served || !has_leader).then_some([cluster, own.cluster.id])
+            } else {
+                None
+            };
             Rival {
                 cluster,
                 has_served,
                 claims_us,
+                is_listed,
+                succession,
                 is_older,
                 has_yielded: false,
                 met_at: self.now,
@@ -98,6 +130,24 @@ impl Lifecycle {
         } else if self.rivals.len() < LIMIT {
             self.rivals.insert(peer.from, rival);
         }
+    }
+
+    /// The clusters that `recover` has replaced by this one.
+    #[must_use]
+    pub fn supersedes(&self) -> &[Uid] {
+        self.record.history().map_or(&[], |it| &it.supersedes)
+    }
+
+    pub(super) fn succession(&self) -> Option<[Uid; 2]> {
+        self.rivals.values().find_map(|it| it.succession)
+    }
+
+    /// Which cluster to keep.
+    pub(super) fn advice_on_rivals(&self) -> String {
+        self.succession().map_or_else(
+            || KEEP_ONE_CLUSTER.into(),
+            |[new, old]| keep_successor(new, old),
+        )
     }
 
     /// Whether the `cluster-id` of this server, or of another member, names their cluster.
@@ -173,18 +223,19 @@ impl Lifecycle {
         }
         Err(format!(
             "members of a cluster that has served clients are still running ({running}), and this \
-             one is new: {KEEP_ONE_CLUSTER}"
+             one is new: {}",
+            self.advice_on_rivals()
         ))
     }
 
-    /// The alarm of a server that keeps serving although another cluster counts it as a member.
+    /// The alarm of a server that keeps serving beside another cluster of the same servers.
     #[must_use]
     pub fn rival_alarm(&self) -> Option<String> {
         let own = self.cluster().filter(|_| !self.is_provisional())?;
         let (id, rival) = self
             .rivals
             .iter()
-            .find(|(_, it)| it.claims_us || it.has_yielded)?;
+            .find(|(_, it)| it.claims_us || it.is_listed || it.has_yielded)?;
         let other = rival.cluster;
         if rival.has_yielded {
             return Some(format!(
@@ -193,14 +244,19 @@ impl Lifecycle {
                  cluster-id = \"{own}\". Otherwise, stop this server too"
             ));
         }
-        let advice = if self.is_named() {
-            "`cluster-id` names this one, so stop the servers of the other"
+        let advice = if self.is_named() && self.succession().is_none() {
+            "`cluster-id` names this one, so stop the servers of the other".into()
         } else {
-            KEEP_ONE_CLUSTER
+            self.advice_on_rivals()
+        };
+        let evidence = if rival.claims_us {
+            format!("cluster {other} also lists its ID and address")
+        } else {
+            format!("server {id} in its peer list belongs to cluster {other}")
         };
         Some(format!(
-            "this server belongs to cluster {own}, but cluster {other} also lists its ID and \
-             address, so both may be accepting writes: {advice}"
+            "this server belongs to cluster {own}, but {evidence}, so both may be accepting \
+             writes: {advice}"
         ))
     }
 

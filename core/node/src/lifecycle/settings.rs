@@ -6,7 +6,7 @@ use alloc::string::String;
 use super::Addresses;
 use super::import_rules::{Fingerprint, Report};
 use super::record::{History, Uid};
-use crate::base::id::NodeId;
+use crate::base::id::{Index, NodeId};
 use crate::base::time::Span;
 use crate::config::Flaw;
 
@@ -43,6 +43,10 @@ pub struct Settings {
     pub auto_join: Option<Span>,
     /// The node's [`promise`](crate::config::NodeConfig::promise).
     pub promise: Span,
+    /// Whether every peer must prove that it is a member.
+    pub authenticates_peers: bool,
+    /// Overrides the finding that this replica has forgotten this entry.
+    pub forget_old_copy: Option<Index>,
     pub zookeeper: Option<ZooKeeperFiles>,
     /// What to do about ZooKeeper's data near the data directory, if there is any.
     pub stray_data: Option<String>,

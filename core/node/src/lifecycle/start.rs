@@ -53,6 +53,9 @@ impl Lifecycle {
             started: now,
             now,
             has_stopped: false,
+            has_served: false,
+            has_moved: None,
+            twins: BTreeMap::new(),
             contacts: Contacts::default(),
             acknowledged: Acknowledged::default(),
             empty_peers: BTreeMap::new(),
@@ -177,6 +180,9 @@ impl Lifecycle {
         {
             self.enter(State::Member(own.clone()));
         }
+        if self.forgotten() == self.settings.forget_old_copy {
+            self.amend(Output::Store, |own| own.forgotten = None);
+        }
         if self.has(Flaw::FoundingLevelForgotten) {
             self.amend(Output::Store, |own| own.level = 0);
         }
@@ -217,6 +223,8 @@ impl Lifecycle {
                 new = History {
                     origin: Origin::Recovery,
                     is_inherited: old.is_inherited,
+                    limits_memory: old.limits_memory,
+                    supersedes: [&old.supersedes[..], &[old.cluster.id]].concat(),
                     import,
                     files,
                     mirror,

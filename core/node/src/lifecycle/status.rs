@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::greeting::NoReply;
 use super::record::{Origin, State};
-use super::rivals::{KEEP_ONE_CLUSTER, list};
+use super::rivals::list;
 use super::{Lifecycle, Output};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
@@ -15,6 +15,9 @@ use crate::node::View;
 /// How long the log waits before it says again what the server waits for, and if that has changed.
 const REPEAT_AFTER: Span = Span::from_ms(60_000);
 const NEWS_AFTER: Span = Span::from_ms(1_000);
+
+const ALL_DISKS_LOST: &str = "If all have, use `otterkeeper restore`, or start afresh: stop every \
+    server, empty the data directories, and remove `cluster-id` and `join`";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Phase {
@@ -30,6 +33,7 @@ pub enum Phase {
     Member,
     Removed,
     Yielded,
+    OldCopy,
 }
 
 /// What an operator does to move a server on.
@@ -71,6 +75,7 @@ impl Phase {
             Self::Member => "member",
             Self::Removed => "removed",
             Self::Yielded => "yielded",
+            Self::OldCopy => "old-copy",
         }
     }
 
@@ -205,7 +210,7 @@ impl Lifecycle {
                     format!(
                         "waiting to be added to a cluster by `otterkeeper cluster add`, or by \
                      `otterkeeper cluster replace {own}` after a lost disk. If a majority of the \
-                     members have lost their disks, see `otterkeeper recover`"
+                     members have lost their disks, see `otterkeeper recover`. {ALL_DISKS_LOST}"
                     ),
                     Remedy::Add,
                 ),
@@ -222,7 +227,7 @@ impl Lifecycle {
             return phase.until(format!(
                 "this server is empty and its cluster exists, so it waits for `otterkeeper cluster \
                  replace {own}`. If a majority of the members have lost their disks, see \
-                 `otterkeeper recover`"), Remedy::Replace(own));
+                 `otterkeeper recover`. {ALL_DISKS_LOST}"), Remedy::Replace(own));
         }
         let command = add_command(own, &settings.address, settings.is_learner);
         let mut known = [&peer.admin, &peer.address]
@@ -243,9 +248,15 @@ impl Lifecycle {
         });
         let (advice, remedy) = if !self.rivals.is_empty() {
             let rivals = list(self.rivals.keys());
+            let advice = self.advice_on_rivals();
+            let is_successor = self.succession().map(|[new, _]| new) == self.cluster();
             (
-                format!("Some servers ({rivals}) belong to another cluster: {KEEP_ONE_CLUSTER}"),
-                Remedy::MoveAside,
+                format!("Some servers ({rivals}) belong to another cluster: {advice}"),
+                if is_successor {
+                    Remedy::Add
+                } else {
+                    Remedy::MoveAside
+                },
             )
         } else if is_automatic {
             (
@@ -276,7 +287,17 @@ impl Lifecycle {
             let listed = node.configuration().member(own);
             listed.is_none_or(|it| it.replica != node.replica()) || is_to_vote && !node.is_voter()
         };
-        if node.is_some_and(|it| self.is_removed(it)) {
+        if let Some(entry) = self.forgotten() {
+            let sentence = format!(
+                "member {own} acknowledged entry {entry} but no longer has it, so its data \
+                 directory is an old copy, and it does not vote. Stop it, move the directory \
+                 aside, start it again, and run `otterkeeper cluster replace {own}`. If that \
+                 leaves no majority, run `otterkeeper recover` on a member that is up to date. To \
+                 use this data anyway, stop the servers that have that entry, and restart with \
+                 --forget-old-copy {entry}"
+            );
+            Phase::OldCopy.until(sentence, Remedy::MoveAside)
+        } else if node.is_some_and(|it| self.is_removed(it)) {
             Phase::Removed.until(
                 "this server was removed from its cluster: stop it, or move its data directory aside \
                  to add it again", Remedy::MoveAside)

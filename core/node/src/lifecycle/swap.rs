@@ -58,7 +58,7 @@ impl Lifecycle {
         let is_member = |id| node.is_some_and(|it| it.configuration().member(id).is_some());
         let is_adding =
             self.is_provisional() && self.import().is_some() && is_member(self.settings.id);
-        self.is_swapping() || is_adding && !is_member(peer)
+        self.is_swapping() || self.is_old_copy() || is_adding && !is_member(peer)
     }
 
     pub(super) fn import(&self) -> Option<&Import> {

@@ -13,6 +13,16 @@ const OLDER: Uid = Uid(2);
 
 /// Member 1 of two founders, after these handshakes at this age of their cluster.
 fn after(greetings: &[Greeting], age_s: u64, cluster_id: Option<Uid>) -> Lifecycle {
+    after_change(greetings, age_s, |life| {
+        life.settings.cluster_id = cluster_id
+    })
+}
+
+fn after_change(
+    greetings: &[Greeting],
+    age_s: u64,
+    change: impl FnOnce(&mut Lifecycle),
+) -> Lifecycle {
     let ids = vec![NodeId(1), NodeId(2)];
     let founder = |id: &NodeId| Founder {
         node: *id,
@@ -34,19 +44,20 @@ fn after(greetings: &[Greeting], age_s: u64, cluster_id: Option<Uid>) -> Lifecyc
         promise: Span(0),
     };
     let settings = Settings {
-        cluster_id,
         address: "one:1".into(),
         ..Settings::offline(NodeId(1))
     };
     let now = Time(0) + Span::from_ms(age_s * 1_000);
-    let node = Node::new(
-        NodeConfig::new(NodeId(1), ids),
-        Boot::default(),
-        [7; 32],
-        now,
-    )
-    .unwrap();
+    let mut config = NodeConfig::new(NodeId(1), ids);
+    let members = config.members.members().iter().zip(["one:1", "two:1"]);
+    let members = members.map(|(it, address)| Member {
+        address: address.into(),
+        ..it.clone()
+    });
+    config.members = Configuration::new(members.collect());
+    let node = Node::new(config, Boot::default(), [7; 32], now).unwrap();
     let mut life = Lifecycle::start(settings, Intent::Serve, Some(record), [7; 32], now);
+    change(&mut life);
     for greeting in greetings {
         let _ = life.admit(now, greeting, None, Some(node.view()));
     }
@@ -121,4 +132,69 @@ fn pings_name_only_the_replicas_of_members() {
     let (member, retired) = ((Mark(2), Index(5)), (Mark(9), Index(3)));
     life.learn_acknowledged(&[member, retired, (Mark(2), Index(4))], node.view());
     assert_eq!(life.share_acknowledged(node.view()), [member]);
+}
+
+#[test]
+fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
+    // The outcome is whether the server remembers, stops, or raises the alarm.
+    for (is_authenticated, has_served, address, outcome) in [
+        (true, false, "two:1", [true, false, false]),
+        (false, false, "two:1", [false, true, false]),
+        (true, true, "two:1", [false, true, false]),
+        (true, false, "clone:1", [false, true, false]),
+        (true, true, "clone:1", [false, false, true]),
+    ] {
+        let greeting = Greeting {
+            expected: Some(Uid(0)),
+            acknowledged: 403,
+            address: address.into(),
+            ..member_of(OURS)
+        };
+        let life = after_change(&[greeting], 1, |life| {
+            life.settings.authenticates_peers = is_authenticated;
+            life.has_served = has_served;
+        });
+        let found = [
+            life.is_old_copy(),
+            life.has_stopped,
+            life.twin_alarm().is_some(),
+        ];
+        assert_eq!(found, outcome, "{is_authenticated} {has_served} {address}");
+    }
+}
+
+#[test]
+fn both_sides_of_a_recovery_advise_keeping_the_recovered_cluster() {
+    let recovered = after_change(&[member_of(OLDER)], 100, |life| {
+        life.amend(Output::Store, |own| own.supersedes = vec![OLDER]);
+    });
+    let alarm = recovered.rival_alarm().unwrap();
+    assert!(alarm.ends_with(&keep_successor(OURS, OLDER)), "{alarm}");
+
+    let successor = Greeting {
+        supersedes: vec![OURS],
+        ..member_of(Uid(3))
+    };
+    let alarm = after(&[successor], 100, Some(OURS)).rival_alarm().unwrap();
+    assert!(alarm.ends_with(&keep_successor(Uid(3), OURS)), "{alarm}");
+}
+
+#[test]
+fn a_proven_twin_stays_out_when_its_original_is_gone() {
+    for (address, overlap_s, stays_out) in [
+        ("clone:1", 9, true),
+        ("moved:1", 2, false),
+        ("two:1", 9, false),
+    ] {
+        let twin = [Greeting {
+            address: address.into(),
+            ..member_of(OURS)
+        }];
+        let life = after_change(&twin, 1, |life| {
+            life.note_twin(&twin[0], "a twin");
+            life.now += Span::from_ms(overlap_s * 1_000);
+            life.note_twin(&twin[0], "a twin");
+        });
+        assert_eq!(life.twin_alarm().is_some(), stays_out, "{address}");
+    }
 }

@@ -25,6 +25,8 @@ pub enum RefusalCause {
     Busy,
     /// The cluster mirrors a ZooKeeper ensemble, and serves only reads.
     Mirror,
+    /// The tree has reached its share of the memory budget.
+    MemoryFull,
 }
 
 impl RefusalCause {
@@ -33,6 +35,7 @@ impl RefusalCause {
         match self {
             Self::Quota
             | Self::DiskFull
+            | Self::MemoryFull
             | Self::EphemeralLimit
             | Self::WatchLimit
             | Self::ReplyTooLong => Error::QuotaExceeded,

@@ -16,6 +16,7 @@ mod replies;
 mod reply_queue;
 mod session_lease;
 mod stale_watches;
+mod tree_limit;
 mod watches;
 mod write;
 
@@ -35,6 +36,7 @@ use self::rates::Rates;
 use self::read_only::serves_readers;
 use self::reply_queue::PendingReply;
 use self::stale_watches::StaleWatches;
+use self::tree_limit::TreeLimit;
 use super::access::Identities;
 use super::io::NodeOutput;
 use super::outage::Outage;
@@ -75,6 +77,7 @@ pub(super) struct Clients {
     rates: Rates,
     /// Whether clients may only delete, because the members' disks have no room for more.
     only_deletes: bool,
+    tree_limit: TreeLimit,
     /// Memory for the next commands.
     room: BytesMut,
 }
@@ -112,6 +115,7 @@ impl Clients {
             deferred: Vec::new(),
             rates: Rates::default(),
             only_deletes: false,
+            tree_limit: TreeLimit::new(),
             room: BytesMut::new(),
         }
     }
@@ -127,6 +131,10 @@ impl Clients {
 
     pub(super) fn set_room(&mut self, is_left: bool) {
         self.only_deletes = !is_left;
+    }
+
+    pub(super) fn limit_tree(&mut self, bytes: u64) {
+        self.tree_limit.bytes = bytes;
     }
 
     /// Accepts a connection, if there is room for one more.

@@ -20,6 +20,7 @@ impl Node {
     pub(super) fn take(&mut self, input: NodeInput, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         match input {
+            NodeInput::Peer { .. } if replica.barred == Some(Outage::OldCopy) => {}
             NodeInput::Peer { from, message } => self.receive(from, message, effects),
             NodeInput::PeerLost { peer } => {
                 replica.raft.peer_lost(peer, effects);
@@ -69,6 +70,15 @@ impl Node {
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             NodeInput::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
             NodeInput::Provisional(is) => expiry::set_provisional(is, replica),
+            NodeInput::MemoryBudget {
+                tree_bytes,
+                log_bytes,
+            } => {
+                self.clients.limit_tree(tree_bytes);
+                self.snapshots.budget = log_bytes;
+            }
+            NodeInput::RewriteSnapshot => self.snapshots.must_rewrite = true,
+            NodeInput::OldCopy => replica.barred = Some(Outage::OldCopy),
             NodeInput::Yield => replica.barred = Some(Outage::Yielded),
             NodeInput::PeerPromise { peer, length } => {
                 replica.raft.set_peer_promise(replica.now, peer, length)
@@ -109,6 +119,10 @@ impl Node {
             PeerMessage::Raft(message) => {
                 if let RaftMessage::Append { commit, .. } = message {
                     replica.lag.committed(commit, replica.now);
+                    if replica.raft.is_log_full {
+                        // The leader repeats it, as it would a lost message.
+                        return;
+                    }
                 }
                 replica.raft.receive(replica.now, from, message, effects);
             }

@@ -204,6 +204,18 @@ pub enum NodeInput {
         /// Whether it expires now, although its client may still rely on it. Only tests want that.
         at_once: bool,
     },
+    /// Limits this node's memory (docs/design-rules.md#memory-budget). `u64::MAX` is no limit.
+    MemoryBudget {
+        /// The counted size of the tree from which writes may not grow it.
+        tree_bytes: u64,
+        /// The memory for the log. Frozen copies of the tree get as much again.
+        log_bytes: u64,
+    },
+    /// Takes a snapshot as soon as possible, even if nothing has changed since the last one.
+    RewriteSnapshot,
+    /// This replica has forgotten entries that it acknowledged. It ignores its peers from now on,
+    /// and serves no clients.
+    OldCopy,
 }
 
 impl NodeInput {

@@ -24,6 +24,8 @@ pub enum Outage {
     Provisional,
     /// The cluster was founded by mistake, and has given way to an older one.
     Yielded,
+    /// The member runs on an old copy of its data directory.
+    OldCopy,
 }
 
 impl Outage {
@@ -33,6 +35,7 @@ impl Outage {
             | Self::NoLeader
             | Self::Unconfirmed
             | Self::Provisional
+            | Self::OldCopy
             | Self::Yielded => CloseReason::Leaderless,
             Self::DiskStalled | Self::Behind => CloseReason::Behind,
             Self::Snapshot => CloseReason::SnapshotInstalled,
@@ -47,7 +50,8 @@ impl fmt::Display for Outage {
             Self::DiskStalled => "the disk is not completing writes",
             Self::Snapshot => "this member is receiving a snapshot",
             Self::Yielded => "this cluster has yielded to an older one",
-Self::NoLeader => "no leader is known",
+            Self::OldCopy => "its data directory is an old copy",
+            Self::NoLeader => "no leader is known",
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader is not confirming this member's keepalives",
             Self::Provisional => {

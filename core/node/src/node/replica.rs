@@ -50,7 +50,7 @@ pub(super) struct Replica {
     pub(super) deadlines: Deadlines,
     pub(super) known_identities: KnownIdentities,
     pub(super) lag: Lag,
-    /// The outage that the driver has imposed: the cluster is provisional, or has yielded.
+    /// The outage that the driver has imposed: provisional, yielded, or an old copy.
     pub(super) barred: Option<Outage>,
     pub(super) halted: bool,
     /// The outputs of the step under way.
@@ -81,7 +81,9 @@ impl Replica {
 
     /// Whether this node leads and may propose.
     pub(super) fn serves_as_leader(&self) -> bool {
-        self.leads.is_some() && self.raft.serving() && self.barred != Some(Outage::Yielded)
+        self.leads.is_some()
+            && self.raft.serving()
+            && !matches!(self.barred, Some(Outage::Yielded | Outage::OldCopy))
     }
 
     /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).

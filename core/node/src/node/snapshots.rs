@@ -2,6 +2,7 @@
 //! writes of the log. A snapshot is a clone of the state machine, which shares its pages. Its parts are encoded when the
 //! disk or a peer asks for them, so that each step does a bounded piece of the work.
 
+mod offers;
 mod policy;
 mod sending;
 
@@ -13,6 +14,7 @@ use core::mem;
 use bytes::Bytes;
 use litemap::LiteMap;
 
+pub use self::policy::early::{QuietCredit, SnapshotGain};
 pub(super) use self::policy::is_large;
 use self::sending::{Sending, WINDOW};
 use super::io::{NodeOutput, Note, SavePart, SnapshotStage};
@@ -34,6 +36,8 @@ const DROP_PAGES: usize = 512;
 const DROP_EVERY: Span = Span::from_ms(1);
 /// A pull that brought nothing for this many retries gives way to a newer offer.
 const STALLED_RETRIES: u32 = 4;
+/// Time between two attempts to save a state that does not match its digest.
+const MISMATCH_PAUSE: Span = Span::from_ms(60_000);
 
 /// The snapshots in memory, and those on their way to the disk.
 #[derive(Clone)]
@@ -52,8 +56,30 @@ pub(super) struct Snapshots {
     issued: SaveId,
     /// The last part reported by the disk.
     saved: SaveId,
-    /// Encoded bytes of the newest snapshot. The log may grow as large before the next one is taken.
+    /// Encoded bytes of the snapshot on disk, and the counted size of its tree.
     bytes: u64,
+    tree_bytes: u64,
+    /// When a peer last pulled a part, or a copy was frozen for one.
+    wanted_at: Time,
+    /// The memory for the log, and as much again for frozen copies.
+    pub(super) budget: u64,
+    pub(super) must_rewrite: bool,
+    /// After a mismatch, no snapshot is taken before this time.
+    retry_at: Time,
+    pub(super) health: SnapshotHealth,
+}
+
+/// What a member has found by verifying snapshots against their digests.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct SnapshotHealth {
+    /// How many sound snapshots it has saved.
+    pub saved: u64,
+    /// The entry at which its own state did not match, unless a later snapshot did.
+    pub mismatch: Option<Index>,
+    /// How many snapshots of leaders it has rejected.
+    pub rejections: u64,
+    /// The sender and the index of the last of them.
+    pub rejected: Option<(NodeId, Index)>,
 }
 
 /// How much of the leader's snapshot and log a member has.
@@ -83,6 +109,18 @@ struct Frozen {
     machine: Machine,
 }
 
+impl Frozen {
+    fn of(replica: &Replica) -> Self {
+        let (meta, machine) = replica.frozen();
+        // A file that is rewritten must keep the description that the log has of it.
+        let in_force = replica.raft.snapshot().filter(|it| it.last == meta.last);
+        Self {
+            meta: in_force.cloned().unwrap_or(meta),
+            machine,
+        }
+    }
+}
+
 /// The part of the snapshot up to `last` that begins at `cursor`.
 #[derive(Clone)]
 pub(super) struct Part {
@@ -97,6 +135,8 @@ pub(super) struct Part {
 #[derive(Clone)]
 struct Taking {
     frozen: Frozen,
+    /// Reads the parts as a restart would, and recomputes the digest from their data.
+    checker: Box<Rebuild>,
     /// Where the next part begins; `None` when all parts were handed to the disk.
     cursor: Option<Bytes>,
     /// Number of the next part.
@@ -144,6 +184,7 @@ enum Incoming {
 impl Snapshots {
     pub(super) fn new(booted: Option<(SnapshotMeta, Machine)>, bytes: u64) -> Self {
         Self {
+            tree_bytes: booted.as_ref().map_or(0, |(_, it)| it.tree.counted_bytes()),
             newest: booted.map(|(meta, machine)| Frozen { meta, machine }),
             previous: None,
             retired: Vec::new(),
@@ -154,6 +195,11 @@ impl Snapshots {
             issued: SaveId(0),
             saved: SaveId(0),
             bytes,
+            wanted_at: Time(0),
+            budget: u64::MAX,
+            must_rewrite: false,
+            retry_at: Time(0),
+            health: SnapshotHealth::default(),
         }
     }
 
@@ -166,6 +212,10 @@ impl Snapshots {
         self.drop_old(replica);
         self.add_part(replica);
         self.pull(replica);
+    }
+
+    pub(super) const fn holds_copy(&self) -> bool {
+        self.newest.is_some() || self.taking.is_some() || self.receiving.is_some()
     }
 
     /// Whether a leader's snapshot is being pulled or installed.
@@ -201,9 +251,13 @@ impl Snapshots {
     pub(super) fn take(&mut self, asked: bool, replica: &mut Replica) {
         let raft = &replica.raft;
         let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
-        let due = self.is_due(covered, replica) && !raft.is_cutting();
-        let busy = self.taking.is_some() || self.receiving.is_some();
-        if busy || !(due || asked) || replica.applied.index <= covered {
+        if self.taking.is_some() || self.receiving.is_some() || replica.now < self.retry_at {
+            return;
+        }
+        let has_news = replica.applied.index > covered;
+        let rewrites = self.must_rewrite && replica.applied.index > Index(0);
+        let is_due = (rewrites || has_news && self.is_due(covered, replica)) && !raft.is_cutting();
+        if !(is_due || asked && has_news) {
             return;
         }
         // The founding members are in no entry. A joining member would save, and later send, a snapshot without members.
@@ -211,15 +265,19 @@ impl Snapshots {
         if members.is_empty() {
             return;
         }
-        let (meta, machine) = replica.frozen();
-        note(meta.last.index, SnapshotStage::Taken, replica);
-        let frozen = Frozen { meta, machine };
+        let frozen = if mem::take(&mut self.must_rewrite) || asked {
+            Frozen::of(replica)
+        } else {
+            self.freeze_within_budget(covered, replica)
+        };
+        note(frozen.meta.last.index, SnapshotStage::Taken, replica);
         // The log is cut only once the snapshot that replaces it is durable (paper, section 7).
         if replica.config.has(Flaw::LogCutBeforeSnapshot) {
             self.cut_log(frozen.meta.clone(), replica);
         }
         self.taking = Some(Taking {
             frozen,
+            checker: Box::new(Rebuild::checker()),
             cursor: Some(Bytes::new()),
             number: 0,
             bytes: 0,
@@ -249,6 +307,14 @@ impl Snapshots {
         };
         let limit = replica.config.snapshot_part_bytes;
         let (bytes, next) = taking.frozen.machine.part(&cursor, limit);
+        let checker = &mut taking.checker;
+        if checker.add(&bytes).is_err() || next.is_none() && checker.check_totals().is_err() {
+            // Without its last part the file replaces nothing, so a restart finds sound data.
+            self.health.mismatch = Some(taking.frozen.meta.last.index);
+            self.retry_at = replica.now + MISMATCH_PAUSE;
+            self.must_rewrite = true;
+            return self.stop_taking();
+        }
         self.issued = self.issued.next();
         taking.id = self.issued;
         taking.bytes += bytes.len() as u64;
@@ -275,12 +341,12 @@ impl Snapshots {
             .take_if(|taking| taking.cursor.is_none() && taking.id <= saved)
         {
             let meta = taken.frozen.meta.clone();
+            self.note_saved(&taken.frozen, taken.bytes);
             if replica.config.lean {
                 // Offering it would make a peer on a slow link start again.
                 self.retired.push(taken.frozen.machine.retire());
-                self.bytes = taken.bytes;
             } else {
-                self.keep(taken.frozen, taken.bytes);
+                self.keep(taken.frozen);
             }
             note(meta.last.index, SnapshotStage::InForce, replica);
             self.cut_log(meta, replica);
@@ -364,81 +430,6 @@ impl Snapshots {
         replica.send(receiving.from, PeerMessage::Raft(pull));
     }
 
-    /// The snapshot for peers to pull. If the log continues from none in memory, the current state
-    /// becomes one.
-    fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
-        let is_outdated = |it: &Frozen| it.meta.last.index.next() < replica.raft.first_index();
-        if self.newest.as_ref().is_none_or(is_outdated) && replica.config.lean {
-            let (meta, machine) = replica.frozen();
-            self.keep(Frozen { meta, machine }, self.bytes);
-        }
-        Some(self.newest.as_ref()?.meta.clone())
-    }
-
-    /// Changes Raft's offer of the snapshot on disk into one that this node can serve.
-    pub(super) fn amend(&mut self, message: &mut RaftMessage, replica: &Replica) {
-        if let RaftMessage::SnapshotOffer { meta, .. } = message
-            && replica.config.lean
-            && let Some(held) = self.offer(replica)
-        {
-            *meta = held;
-        }
-    }
-
-    /// A peer asks for a part of a snapshot that it was offered.
-    pub(super) fn pulled(
-        &mut self,
-        from: NodeId,
-        last: LogId,
-        cursor: Bytes,
-        replica: &mut Replica,
-    ) {
-        let term = replica.raft.term();
-        let kept = [&self.newest, &self.previous]
-            .into_iter()
-            .flatten()
-            .find(|it| it.meta.last == last);
-        if let Some(frozen) = kept {
-            let sending = self.sending.entry(from).or_default();
-            sending.pulled(last, cursor, replica);
-            while let Some(part) = sending.next_part(frozen, replica) {
-                replica.send(from, PeerMessage::Raft(part));
-            }
-        } else if let Some(meta) = self.offer(replica) {
-            // That snapshot is gone. Without a new offer, the peer would ask for it for ever.
-            replica.send(
-                from,
-                PeerMessage::Raft(RaftMessage::SnapshotOffer { term, meta }),
-            );
-        }
-    }
-
-    /// The parts on their way to a peer may be lost.
-    pub(super) fn peer_lost(&mut self, peer: NodeId) {
-        if let Some(sending) = self.sending.get_mut(&peer) {
-            sending.interrupt();
-        }
-    }
-
-    /// How much of this leader's data a peer has.
-    pub(super) fn progress_of(&self, id: NodeId, replica: &Replica) -> Option<CopyProgress> {
-        let raft = &replica.raft;
-        let peer = raft.peers().into_iter().find(|peer| peer.id == id)?;
-        let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
-        let base = raft.first_index().prev();
-        let total = self.bytes + raft.log_bytes_after(covered.max(base));
-        let copied = if peer.matched < base {
-            self.sending.get(&id).map_or(0, |it| it.copied.min(total))
-        } else {
-            total.saturating_sub(raft.log_bytes_after(peer.matched))
-        };
-        Some(CopyProgress {
-            copied,
-            total,
-            matched: peer.matched,
-        })
-    }
-
     /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole window takes too long.
     pub(super) fn part_received(&mut self, part: Part) {
         if self.is_receiving() && self.arrived.len() < 2 * WINDOW {
@@ -480,9 +471,7 @@ impl Snapshots {
             return;
         }
         if rebuild.add(&bytes).is_err() {
-            // The part cannot be read. The leader's next offer starts the snapshot again.
-            self.stop_receiving();
-            return;
+            return self.reject();
         }
         self.issued = self.issued.next();
         receiving.id = self.issued;
@@ -505,7 +494,7 @@ impl Snapshots {
             return replica.out.push(save);
         }
         if rebuild.check_totals().is_err() {
-            return self.stop_receiving();
+            return self.reject();
         }
         receiving.state = Incoming::Saving(mem::replace(rebuild, Box::new(Rebuild::new())));
         replica.out.push(save);
@@ -539,15 +528,32 @@ impl Snapshots {
             meta: received,
             machine,
         };
-        self.keep(frozen, bytes);
+        self.note_saved(&frozen, bytes);
+        self.keep(frozen);
         true
     }
 
-    fn keep(&mut self, frozen: Frozen, bytes: u64) {
+    /// Gives up a snapshot that is unreadable or contradicts its digest, until the next offer.
+    fn reject(&mut self) {
+        self.health.rejections += 1;
+        self.health.rejected = self
+            .receiving
+            .as_ref()
+            .map(|it| (it.from, it.meta.last.index));
+        self.stop_receiving();
+    }
+
+    fn note_saved(&mut self, frozen: &Frozen, bytes: u64) {
+        (self.bytes, self.tree_bytes) = (bytes, frozen.machine.tree.counted_bytes());
+        self.health.saved += 1;
+        self.health.mismatch = None;
+        self.retry_at = Time(0);
+    }
+
+    fn keep(&mut self, frozen: Frozen) {
         let previous = mem::replace(&mut self.previous, self.newest.replace(frozen));
         self.retired
             .extend(previous.map(|old| old.machine.retire()));
-        self.bytes = bytes;
     }
 
     /// Gives up the snapshot that is being taken.
@@ -566,24 +572,9 @@ impl Snapshots {
         self.retired.extend(self.receiving.take().map(retire));
     }
 
-    /// Frees some pages of a retired snapshot. A snapshot holds the old state of each znode that has changed since, so a
-    /// server keeps the previous one only while a peer may pull it.
+    /// Frees some pages of a retired snapshot.
     fn drop_old(&mut self, replica: &Replica) {
-        if !self.sending.is_empty() && !replica.raft.offers_snapshot() {
-            self.sending.clear();
-        }
-        let is_unused = |_: &mut Frozen| replica.config.lean && !replica.raft.offers_snapshot();
-        if let Some(previous) = self.previous.take_if(is_unused) {
-            self.retired.push(previous.machine.retire());
-        }
-        if self.newest.is_some()
-            && replica.config.lean
-            && !replica.raft.expects_pull(policy::ABSENCE)
-        {
-            let held = [self.newest.take(), self.previous.take()];
-            self.retired
-                .extend(held.into_iter().flatten().map(|it| it.machine.retire()));
-        }
+        self.retire_unwanted(replica);
         // Under overload steps are rare, and snapshots would retire faster than they are freed.
         let pages = DROP_PAGES * self.retired.len();
         if let Some(old) = self.retired.last_mut()

@@ -4,6 +4,7 @@
 mod applying;
 mod flow;
 mod imported;
+mod salvage;
 
 use alloc::format;
 use alloc::string::String;

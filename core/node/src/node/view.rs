@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::access::Identities;
-use super::snapshots::CopyProgress;
+use super::snapshots::{CopyProgress, SnapshotGain, SnapshotHealth};
 use super::{ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -227,6 +227,18 @@ impl<'a> View<'a> {
 
     pub(crate) fn paces_snapshots(&self) -> bool {
         super::snapshots::is_large(&self.node.replica)
+    }
+
+    pub(crate) const fn snapshot_health(&self) -> SnapshotHealth {
+        self.node.snapshots.health
+    }
+
+    pub(crate) fn holds_frozen_copy(&self) -> bool {
+        self.node.snapshots.holds_copy()
+    }
+
+    pub(crate) fn snapshot_gain(&self) -> SnapshotGain {
+        self.node.snapshots.gain(&self.node.replica)
     }
 
     pub(crate) fn has_reserve(&self) -> bool {

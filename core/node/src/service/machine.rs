@@ -4,6 +4,7 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::num::NonZeroU64;
 
 use bytes::Bytes;
 use hmac::{Hmac, Mac};
@@ -12,6 +13,7 @@ use sha2::Sha256;
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Time;
+use crate::config::SALTED_PASSWORDS_LEVEL;
 use crate::members::Configuration;
 use crate::request::{
     self, Acl, Batch, Error, Identity, List, Listed, Once, Operation, Password, Read, ReadKind,
@@ -464,7 +466,10 @@ impl Machine {
     ) -> Applied {
         let epoch = moment.0;
         let session = self.free_id(epoch);
-        let Some(password) = self.password(session) else {
+        // A copy of the data repeats the index, but neither the time nor the node's incarnation.
+        let salt = NonZeroU64::new(hash::of_words(&[moment.1, origin.incarnation]))
+            .filter(|_| self.features() >= SALTED_PASSWORDS_LEVEL);
+        let Some(password) = self.password(session, salt) else {
             return Applied::Nothing;
         };
         if !self.sessions.take_ticket(origin) {
@@ -488,6 +493,9 @@ impl Machine {
             },
             None,
         );
+        if let Some(salt) = salt {
+            self.sessions.set_salt(session, salt);
+        }
         Applied::Attached {
             origin,
             session,
@@ -667,8 +675,8 @@ impl Machine {
 
     /// The session's password: a keyed hash of its id, which every member can check and no client can make.
     /// `None` before `LogCommand::Init`.
-    fn password(&self, session: SessionId) -> Option<Password> {
-        self.keyed(session)?
+    fn password(&self, session: SessionId, salt: Option<NonZeroU64>) -> Option<Password> {
+        self.keyed(session, salt)?
             .finalize()
             .into_bytes()
             .first_chunk()
@@ -681,13 +689,16 @@ impl Machine {
             // Anyone can compute this password, so timing gives nothing away.
             return *password == imported::password(session);
         }
-        self.keyed(session)
+        self.keyed(session, self.sessions.salt(session))
             .is_some_and(|hash| hash.verify_truncated_left(password).is_ok())
     }
 
-    fn keyed(&self, session: SessionId) -> Option<Hmac<Sha256>> {
+    fn keyed(&self, session: SessionId, salt: Option<NonZeroU64>) -> Option<Hmac<Sha256>> {
         let mut hash = Hmac::<Sha256>::new_from_slice(&self.constants?.secret).ok()?;
         hash.update(&session.0.to_be_bytes());
+        if let Some(salt) = salt {
+            hash.update(&salt.get().to_be_bytes());
+        }
         Some(hash)
     }
 }

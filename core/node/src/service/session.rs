@@ -3,6 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
+use core::num::NonZeroU64;
 
 use serde::{Deserialize, Serialize};
 
@@ -60,6 +61,8 @@ struct Live {
     answers: Option<Arc<Answers>>,
     /// Whether the session came from ZooKeeper, and has ZooKeeper's password.
     is_imported: bool,
+    /// Goes into the password, from feature level 5 on.
+    salt: Option<NonZeroU64>,
     /// The hash of all fields above.
     hash: u64,
 }
@@ -201,6 +204,7 @@ impl Sessions {
             session,
             answers: answers.map(Arc::new),
             is_imported: false,
+            salt: None,
             hash: 0,
         };
         live.hash = digest(&live);
@@ -235,6 +239,14 @@ impl Sessions {
 
     pub(crate) fn set_imported(&mut self, id: SessionId, is_imported: bool) {
         let _ = self.change_live(id, |live| live.is_imported = is_imported);
+    }
+
+    pub(crate) fn salt(&self, id: SessionId) -> Option<NonZeroU64> {
+        self.live.get(key(id))?.salt
+    }
+
+    pub(crate) fn set_salt(&mut self, id: SessionId, salt: NonZeroU64) {
+        let _ = self.change_live(id, |live| live.salt = Some(salt));
     }
 
     /// Looks a numbered change up, and drops the replies up to `answered`.
@@ -347,6 +359,7 @@ fn digest(live: &Live) -> u64 {
         answers.map_or(0, |answers| answers.digest()),
     ];
     let digest = hash::of_words(&words(hash::of_words(&numbers), session.origin));
+    let digest = digest ^ live.salt.map_or(0, NonZeroU64::get);
     if live.is_imported { !digest } else { digest }
 }
 

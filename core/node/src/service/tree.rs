@@ -34,6 +34,10 @@ use znodes::Znodes;
 
 pub(crate) type Retired = map::Retired<block::Block>;
 
+/// The memory of a znode beside its record, and of an index entry beside its path.
+const PER_ZNODE: u64 = 16;
+const PER_INDEX_ENTRY: u64 = 80;
+
 /// What a write changes in a znode.
 #[derive(Clone, Copy)]
 pub(crate) enum Edit<'a> {
@@ -67,6 +71,8 @@ pub struct Tree {
     hashed_bytes: u64,
     /// The bytes of all records.
     record_bytes: u64,
+    /// About how much memory `ephemerals` and `expirables` need.
+    index_bytes: u64,
     /// Memory in which a record is put together for hashing. It is empty between changes.
     buffer: Vec<u8>,
     pub(crate) flaw: Option<Flaw>,
@@ -87,6 +93,7 @@ impl Tree {
             digest: 0,
             hashed_bytes: 0,
             record_bytes: 0,
+            index_bytes: 0,
             buffer: Vec::new(),
             flaw: None,
         }
@@ -193,6 +200,12 @@ impl Tree {
         self.record_bytes
     }
 
+    /// The size that counts against the memory budget. It depends only on the contents, so all
+    /// members agree on it, and a delete lowers it at once.
+    pub(crate) const fn counted_bytes(&self) -> u64 {
+        self.record_bytes + PER_ZNODE * self.count() + self.index_bytes + self.acls.bytes
+    }
+
     /// A measure of the work that changes have caused. The simulator charges time for it.
     #[doc(hidden)]
     pub const fn hashed_bytes(&self) -> u64 {
@@ -278,6 +291,14 @@ impl Tree {
             .iter()
             .map(|it| hash::of_bytes(it.record(&mut buffer).bytes()));
         hashes.fold(0, u64::wrapping_add) == self.digest && self.acls.is_right()
+    }
+
+    /// Changes a znode behind the digest's back, as bad memory would.
+    #[cfg(test)]
+    pub(crate) fn corrupt(&mut self, path: &str) {
+        let (digest, facts) = (self.digest, self.get(path).unwrap().open().0);
+        self.put(Record::new(path, &facts, Some(b"corrupt")));
+        self.digest = digest;
     }
 
     pub(crate) fn digest(&self) -> u64 {
@@ -423,6 +444,7 @@ impl Tree {
     pub(crate) fn index_by_owner(&mut self, record: Record<&[u8]>, facts: &Facts) {
         if let Some(list) = self.list(facts.life()) {
             list.insert(Owned::new(facts.owner, record.path()));
+            self.index_bytes += PER_INDEX_ENTRY + record.path().len() as u64;
         }
     }
 
@@ -434,6 +456,9 @@ impl Tree {
         self.znodes.remove(place, length(data));
         if let Some(list) = self.list(facts.life()) {
             list.remove(key_at(facts.owner.0, path));
+            self.index_bytes = self
+                .index_bytes
+                .saturating_sub(PER_INDEX_ENTRY + path.len() as u64);
         }
         self.count_out(old.borrow(), &facts, length(data));
         Some(old)

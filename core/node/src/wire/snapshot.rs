@@ -4,6 +4,8 @@
 //! A part is a sequence of items, each with its kind before it: the totals, the removed members if there are any, the
 //! sessions by id, the access control lists by number, and the znodes by depth and path. A cursor names the last item of a part.
 
+pub(crate) mod salvage;
+
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
@@ -33,15 +35,18 @@ const IMPORTED_SESSION: u8 = 5;
 const MARKED_ZNODE: u8 = 6;
 /// Follows a session that an administrator has ended.
 const REVOKED: u8 = 7;
+/// Follows a session whose password is salted.
+const SALT: u8 = 8;
 
 /// The newest format of parts. Each part has the oldest version that can hold its items.
 pub(crate) const NEWEST_PART: format::Format = format::Format {
-    version: version_of(REVOKED),
+    version: version_of(SALT),
     ..format::SNAPSHOT
 };
 
 const fn version_of(kind: u8) -> u8 {
     match kind {
+        SALT => 4,
         REVOKED => 3,
         REMOVED | IMPORTED_SESSION | MARKED_ZNODE => format::SNAPSHOT_OF_LEVEL_3.version,
         _ => format::SNAPSHOT.version,
@@ -49,7 +54,7 @@ const fn version_of(kind: u8) -> u8 {
 }
 
 /// Constants, members and checksums of the whole snapshot.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 struct Totals {
     constants: Option<Constants>,
     members: Members,
@@ -118,6 +123,9 @@ impl Machine {
                 kind = IMPORTED_SESSION;
             }
             put(kind, &(id, session, answers), &mut out);
+            if let Some(salt) = self.sessions.salt(id) {
+                put(SALT, &salt, &mut out);
+            }
             if self.sessions.is_revoked(id) {
                 put(REVOKED, &(), &mut out);
             }
@@ -215,10 +223,7 @@ pub struct Rebuild {
 /// Checks a snapshot as [`Rebuild`] does, but keeps none of its znodes.
 #[doc(hidden)]
 pub fn check(parts: impl Iterator<Item = Bytes>) -> Result<Counts, WireError> {
-    let mut rebuild = Rebuild {
-        loader: None,
-        ..Rebuild::new()
-    };
+    let mut rebuild = Rebuild::checker();
     for part in parts {
         rebuild.add(&part)?;
     }
@@ -261,6 +266,14 @@ impl Rebuild {
             loader: Some(Loader::default()),
             znodes: 0,
             last_key: (0, Vec::new()),
+        }
+    }
+
+    /// Like [`Rebuild::new`], but keeps no znodes.
+    pub(crate) fn checker() -> Self {
+        Self {
+            loader: None,
+            ..Self::new()
         }
     }
 
@@ -393,6 +406,11 @@ impl Rebuild {
             (REVOKED, Some(_)) if self.znodes == 0 => {
                 machine.sessions.set_revoked(self.last_session, true);
                 Ok(bytes)
+            }
+            (SALT, Some(_)) if self.znodes == 0 => {
+                let (salt, rest) = take(bytes)?;
+                machine.sessions.set_salt(self.last_session, salt);
+                Ok(rest)
             }
             (ACL, Some(_)) if self.znodes == 0 => {
                 let ((number, list), rest) = take::<(u32, Vec<Acl>)>(bytes)?;

@@ -51,6 +51,9 @@ spec:
             {{- /* The Service's other names are private ones, which are always allowed. */}}
             {{- $hosts := list (printf "%s.$(NAMESPACE)" $name) (get $settings "host-name" | join ",") }}
             {{- $_ := set $settings "host-name" (compact $hosts) }}
+            {{- if or .Values.memoryBudget (eq (toString .Values.memoryBudget) "0") }}
+            {{- $_ := set $settings "memory-bytes" .Values.memoryBudget }}
+            {{- end }}
             {{- with .Values.clusterId }}
             {{- $_ := set $settings "cluster-id" . }}
             {{- end }}

@@ -12,6 +12,9 @@ pub(crate) const TOO_MANY_CLIENTS: &str = "this server has reached its --connect
 const MIRROR: &str =
     "this cluster mirrors a ZooKeeper ensemble and serves only reads until it takes over";
 
+const MEMORY_FULL: &str = "the tree has reached the limit of the servers' memory budget \
+    (--memory-bytes): delete znodes; `otterkeeper doctor` shows the largest subtrees";
+
 const FIND_QUOTA: &str = "run `otterkeeper quota get` on the znode's ancestors";
 
 /// Why a restored, recovered or imported cluster refuses clients.
@@ -26,6 +29,7 @@ pub(crate) fn of_request(hub: &NodeHandle, cause: RefusalCause) -> Option<String
             RefusalCause::DiskFull => {
                 "the servers' disks are nearly full, so clients may only read and delete".into()
             }
+            RefusalCause::MemoryFull => MEMORY_FULL.into(),
             RefusalCause::EphemeralLimit => format!(
                 "the session has {} ephemeral znodes, the limit set by --ephemerals-per-session",
                 config.ephemerals_per_session
@@ -65,6 +69,7 @@ pub(crate) fn of_close(cause: CloseCause) -> Option<&'static str> {
         CloseCause::Outage(Outage::Yielded) => {
             Some("this server's cluster has yielded to an older one")
         }
+        CloseCause::Outage(Outage::OldCopy) => Some("this server runs on an old copy of its data"),
         CloseCause::Mirror => Some(MIRROR),
         _ => None,
     }

@@ -6,6 +6,7 @@ use crate::driver::backup;
 use crate::peer::Peers;
 use crate::security::Security;
 use crate::telemetry::certificate_expiry;
+use crate::telemetry::damage::Damage;
 
 /// Everything that this server warns of at the moment.
 pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
@@ -17,7 +18,17 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
             .map(of_kind("certificate")),
     );
     warnings.extend(backup::warning().map(of_kind("backup")));
+    for (damage, _) in Damage::ALL {
+        let kind = if damage.is_open() {
+            Warning::DAMAGE
+        } else {
+            "repaired_damage"
+        };
+        warnings.extend(damage.warning().map(of_kind(kind)));
+    }
     peers.life(|life, node| {
+        warnings.extend(node.and_then(|node| peers.memory_warning(node)));
+        warnings.extend(life.twin_alarm().map(of_kind("twin")));
         let risk = node.and_then(|node| life.founding_risk(node));
         warnings.extend(risk.map(of_kind(Warning::COULD_FOUND_RIVAL)));
         warnings.extend(life.rival_alarm().map(of_kind(Warning::RIVAL_CLUSTER)));

@@ -12,11 +12,14 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::{LogId, SaveId, WriteId};
 use otterkeeper_node::node::{Records, SavePart};
+use tokio::sync::oneshot;
 
 use crate::driver::{DiskStatus, Storage};
 use crate::storage::files::{Files, is_full, lacks_descriptors};
 use crate::storage::snapshots::Snapshots;
 use crate::storage::wal::Wal;
+use crate::storage::wal::repair::{Extent, abandon_segment, mend_spare_files};
+use crate::telemetry::damage::Damage;
 use crate::telemetry::durations::{LOG_WRITES, SNAPSHOTS};
 use crate::telemetry::incidents::{Incident, note};
 
@@ -25,11 +28,37 @@ const SLOW_WRITE: Duration = Duration::from_secs(1);
 
 /// The driver's handle to the two threads.
 pub struct Disk {
-    log: Arc<Queue<(WriteId, Records)>>,
+    log: Arc<Queue<LogJob>>,
     parts: Arc<Queue<Job>>,
     /// Writes of the current step, which `flush` queues together.
-    staged: Vec<(WriteId, Records)>,
+    staged: Vec<LogJob>,
     threads: Vec<JoinHandle<()>>,
+}
+
+enum LogJob {
+    Write(WriteId, Records),
+    /// Abandons a damaged segment, if one is given, and reports what is left.
+    Inspect(Option<u64>, oneshot::Sender<Extent>),
+}
+
+/// The scrubber's access to the log. Its calls return `None` once the log has failed.
+pub(crate) struct LogInspector(Arc<Queue<LogJob>>);
+
+impl LogInspector {
+    pub(crate) async fn extent(&self) -> Option<Extent> {
+        self.ask(None).await
+    }
+
+    /// See [`abandon_segment`]. Returns whether the segment is free.
+    pub(crate) async fn abandon(&self, generation: u64) -> Option<bool> {
+        Some(!self.ask(Some(generation)).await?.includes(generation))
+    }
+
+    async fn ask(&self, damaged: Option<u64>) -> Option<Extent> {
+        let (sender, extent) = oneshot::channel();
+        self.0.push([LogJob::Inspect(damaged, sender)]);
+        extent.await.ok()
+    }
 }
 
 /// A job of the snapshot thread.
@@ -40,6 +69,10 @@ enum Job {
 }
 
 impl Disk {
+    pub(crate) fn inspector(&self) -> LogInspector {
+        LogInspector(Arc::clone(&self.log))
+    }
+
     /// Starts the threads.
     pub fn start<F: Files>(
         wal: Wal<F>,
@@ -73,7 +106,7 @@ impl Disk {
 
 impl Storage for Disk {
     fn write(&mut self, id: WriteId, records: Records) {
-        self.staged.push((id, records));
+        self.staged.push(LogJob::Write(id, records));
     }
 
     fn save(&mut self, id: SaveId, part: SavePart) {
@@ -119,12 +152,18 @@ fn spawn(
 
 fn write_log<F: Files>(
     mut wal: Wal<F>,
-    queue: &Queue<(WriteId, Records)>,
+    queue: &Queue<LogJob>,
     parts: &Queue<Job>,
     signals: &DiskStatus,
 ) -> io::Result<()> {
-    let mut batch = Vec::new();
-    while queue.take(&mut batch) {
+    let (mut jobs, mut batch) = (Vec::new(), Vec::new());
+    while queue.take(&mut jobs) {
+        for job in jobs.drain(..) {
+            match job {
+                LogJob::Write(id, records) => batch.push((id, records)),
+                LogJob::Inspect(damaged, reply) => drop(reply.send(inspect(&mut wal, damaged)?)),
+            }
+        }
         let last = batch.last().map(|(id, _)| *id);
         let in_force = batch
             .iter()
@@ -132,10 +171,10 @@ fn write_log<F: Files>(
             .find_map(|(_, records)| Some(records.snapshot.as_ref()?.last));
         let begun = Instant::now();
         wal.append(batch.drain(..).map(|(_, records)| records))?;
-        let took = begun.elapsed();
-        LOG_WRITES.add(took);
-        note_slow_write(took);
         if let Some(last) = last {
+            let took = begun.elapsed();
+            LOG_WRITES.add(took);
+            note_slow_write(took);
             signals.written(last);
         }
         if let Some(in_force) = in_force {
@@ -146,6 +185,17 @@ fn write_log<F: Files>(
         });
     }
     wal.seal()
+}
+
+fn inspect<F: Files>(wal: &mut Wal<F>, damaged: Option<u64>) -> io::Result<Extent> {
+    if mend_spare_files(wal) {
+        Damage::Mark.found("log/synced.mark cannot be read");
+        Damage::Mark.repaired();
+    }
+    if let Some(generation) = damaged {
+        abandon_segment(wal, generation)?;
+    }
+    Ok(Extent::of(wal))
 }
 
 /// Followers and clients wait for each write, so a slow disk is what makes a server slow.

@@ -39,6 +39,8 @@ pub(super) fn settings(server: &Setup) -> Settings {
             .auto_join
             .then_some(Span(server.replace_after.as_micros() as u64)),
         promise: server.node.promise(),
+        authenticates_peers: security.guards_members() && !security.allows_plain_members,
+        forget_old_copy: server.forget_old_copy,
         ..Settings::offline(id)
     }
 }

@@ -6,7 +6,8 @@ use core::cell::Cell;
 use core::time::Duration;
 use std::path::PathBuf;
 
-use otterkeeper_node::base::id::{LogId, NodeId};
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::internal::snapshot_gain;
 use otterkeeper_node::node::Admin;
 use tokio::time::sleep;
 
@@ -19,12 +20,6 @@ const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// Checks in a row that must find the reserve free to end a shortage, if little else is.
 const STEADY_CHECKS: u32 = 5;
-
-/// Bytes that are worth a snapshot when the disk is nearly full.
-const WORTH_A_SNAPSHOT: u64 = 16 << 20;
-
-/// Bytes that a snapshot may need beside those of the znodes.
-const BESIDE_ZNODES: u64 = 32 << 20;
 
 /// Where a member's data is, and how much room must stay beside it.
 pub(crate) struct Reserve {
@@ -39,22 +34,6 @@ impl Reserve {
         let free = free_bytes(&self.data).unwrap_or(u64::MAX);
         let free = free.saturating_add(reusable_bytes());
         free.checked_sub(self.bytes.saturating_add(znodes))
-    }
-
-    /// Whether a snapshot fits that would free many bytes. What clients have deleted is on the disk until then: in the
-    /// log, and in the last snapshot, of which `saved` tells.
-    fn is_snapshot_due(&self, hub: &NodeHandle, saved: &mut Saved) -> bool {
-        let (log, znodes) = hub.with_view(|view| {
-            let znodes = view.machine().tree().data_bytes();
-            let last = view.snapshot().map(|snapshot| snapshot.last);
-            if saved.last != last {
-                *saved = Saved { last, znodes };
-            }
-            (view.log_bytes(), znodes)
-        });
-        let freed = log + saved.znodes.saturating_sub(znodes);
-        let wanted = znodes + znodes / 4 + BESIDE_ZNODES;
-        WORTH_A_SNAPSHOT < freed && free_bytes(&self.data).is_some_and(|free| wanted <= free)
     }
 }
 
@@ -77,13 +56,6 @@ impl Shortage {
     }
 }
 
-/// The last snapshot, and about how many bytes of znodes it holds.
-#[derive(Default)]
-struct Saved {
-    last: Option<LogId>,
-    znodes: u64,
-}
-
 /// What is known of the room of all members.
 #[derive(Default)]
 pub(super) struct Room {
@@ -102,7 +74,7 @@ impl Peers {
 
     /// Watches the room on the disks for as long as it is polled.
     pub(crate) async fn watch_room(self, hub: NodeHandle, reserve: Reserve) {
-        let (mut saved, mut shortage) = (Saved::default(), Shortage::default());
+        let mut shortage = Shortage::default();
         loop {
             let was_low = self.0.room.own_is_low.get();
             let znodes = hub.with_view(|view| view.machine().tree().data_bytes());
@@ -116,11 +88,13 @@ impl Peers {
             } else if was_low && !is_low {
                 tracing::info!("the disk has enough free space again");
             }
-            if reserve.is_snapshot_due(&hub, &mut saved) && is_low {
+            let gain = hub.with_view(snapshot_gain);
+            if is_low
+                && free_bytes(&reserve.data).is_some_and(|free| gain.is_due_on_full_disk(free))
+            {
                 // The next check asks again if one is under way.
                 let _ = hub.admin(Admin::TakeSnapshot).await;
             }
-            let with_room = self.voters_with_room();
             let is_closed = self.is_room_short();
             if self.0.room.is_closed.replace(is_closed) != is_closed {
                 hub.set_room(!is_closed);
@@ -131,18 +105,8 @@ impl Peers {
                     false => tracing::info!("clients may write again"),
                 }
             }
-            let leads = hub.with_view(|view| view.leader() == Some(view.id()));
-            if let Some(to) = with_room.first().copied()
-                && is_low
-                && leads
-                && !is_closed
-            {
-                tracing::warn!(
-                    "this leader's disk is nearly full: transferring leadership to member {to}"
-                );
-                if let Err(why) = hub.admin(Admin::Transfer { to: Some(to) }).await {
-                    tracing::warn!("leadership transfer failed: {why}");
-                }
+            if is_low && !is_closed {
+                self.hand_over(&hub, "disk is nearly full").await;
             }
             sleep(CHECK_EVERY).await;
         }
@@ -159,19 +123,6 @@ impl Peers {
         let members = self.0.members.borrow();
         let lacking = members.voters().filter(lacks_room).count();
         lacking != 0 && members.voters().count() - lacking <= members.voters().count() / 2
-    }
-
-    /// The voters that have room and can be reached.
-    fn voters_with_room(&self) -> Vec<NodeId> {
-        let own = self.own_id();
-        let has_room = |id: &NodeId| match *id == own {
-            true => !self.0.room.own_is_low.get(),
-            false => self
-                .peer(*id)
-                .is_some_and(|peer| peer.is_up() && !peer.lacks_room.get()),
-        };
-        let members = self.0.members.borrow();
-        members.voters().filter(has_room).collect()
     }
 }
 

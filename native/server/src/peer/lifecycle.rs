@@ -11,8 +11,10 @@ use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
 
 use super::Peers;
+use crate::storage::files::lacks_descriptors;
 use crate::storage::identity::Cluster;
 use crate::storage::new_cluster;
+use crate::telemetry::damage::Damage;
 
 /// Supplies ZooKeeper's data and its last zxid, if this server is chosen to import them.
 pub(crate) type Importer = Box<dyn FnOnce() -> anyhow::Result<(Inheritance, u64)>>;
@@ -106,6 +108,21 @@ impl Peers {
         saved.context("cannot store the member's identity")
     }
 
+    /// Rewrites the file `identity` if it is damaged, or if an older release left out the checksum.
+    pub(crate) fn mend_identity(&self) {
+        let (data, identity) = (&self.0.data, self.0.identity.borrow());
+        let (is_equal, has_checksum) = match data.compare(&identity) {
+            Err(error) if lacks_descriptors(&error) => return,
+            compared => compared.unwrap_or_default(),
+        };
+        if !is_equal {
+            Damage::Identity.found("the identity file is damaged or missing");
+        }
+        if is_equal && has_checksum || data.store(&identity).is_ok() {
+            Damage::Identity.repaired();
+        }
+    }
+
     fn import(&self, level: u32) -> anyhow::Result<()> {
         let (data, zxid) = self
             .0
@@ -165,7 +182,8 @@ impl Peers {
             phase, waits_for, ..
         } = self.status();
         waits_for.filter(|_| {
-            self.cluster().is_none() || matches!(phase, Phase::Provisional | Phase::Yielded)
+            self.cluster().is_none()
+                || matches!(phase, Phase::Provisional | Phase::Yielded | Phase::OldCopy)
         })
     }
 

@@ -147,11 +147,15 @@ impl Peers {
         }
     }
 
+    fn next_address(&self, to: NodeId, peer: &Peer, failures: usize) -> String {
+        self.life(|life, node| life.address_to_dial(to, peer.address_to_dial(failures), node))
+    }
+
     async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
         let (mut pause, mut failures) = (BACK_OFF.0, 0);
         while !peer.gone.get() {
-            let address = peer.address_to_dial(failures);
             self.started().await;
+            let address = self.next_address(to, &peer, failures);
             if self.life(|life, node| life.holds_back_from(to, node)) {
                 sleep(BACK_OFF.0).await;
                 continue;
@@ -180,10 +184,10 @@ impl Peers {
             sleep(SILENCE_LIMIT).await;
             let now = peer.lane(lane);
             let is_silent = !now.up.get() && now.link.get() == before;
-            if !is_silent || self.0.identity.borrow().cluster.is_none() {
+            if !is_silent || self.life(|life, _| life.cluster().is_none() || life.is_old_copy()) {
                 continue;
             }
-            let address = peer.address_to_dial(failures);
+            let address = self.next_address(to, &peer, failures);
             failures += 1;
             if let Some((hello, socket)) = self.dial_once(to, &address, lane).await {
                 peer.dialled.replace(address);
@@ -324,6 +328,7 @@ impl Peers {
         lane.up.set(true);
         *peer.replica.borrow_mut() = Some(hello.replica);
         peer.said.replace(Said::of(hello));
+        peer.tree_limit.set(hello.tree_limit);
         peer.process.replace(hello.process.clone());
         peer.questions.are_answered.set(hello.answers);
         let is_control = matches!(hello.lane, LaneKind::Control);

@@ -9,6 +9,7 @@ use core::cell::{Cell, RefCell};
 use core::pin::Pin;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Instant;
 
 use otterkeeper_node::base::id::NodeId;
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,24 @@ const SHORT: usize = 64 << 10;
 enum Words {
     Question { number: u64, asks: Value },
     Answer { number: u64, says: Value },
+    Suspicion(Suspicion),
+}
+
+/// A member repeats this every second while it has anything to report. It expects no answer.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct Suspicion {
+    /// Whether the sender's own state does not match its digest.
+    pub(super) is_corrupt: bool,
+    /// The index of the receiver's snapshot that the sender has rejected.
+    pub(super) rejected: Option<u64>,
+}
+
+impl Suspicion {
+    pub(super) fn send(self, peer: &Rc<Peer>) {
+        if self != Self::default() && peer.questions.are_answered.get() {
+            say(peer, &Words::Suspicion(self));
+        }
+    }
 }
 
 /// What a member answers to a question.
@@ -131,6 +150,7 @@ impl Peers {
                     let _ = asked.send(says);
                 }
             }
+            Ok(Words::Suspicion(it)) => peer.suspicion.set(Some((it, Instant::now()))),
             Err(error) => tracing::debug!(peer = %from, "cannot parse a text message: {error}"),
         }
     }

@@ -41,6 +41,8 @@ pub enum Preset {
 pub(super) enum Value {
     /// A number in this range.
     Number(&'static RangeInclusive<u64>, fn(&mut Setup, u64)),
+    /// A number of bytes in this range, with an optional unit.
+    Size(&'static RangeInclusive<u64>, fn(&mut Setup, u64)),
     /// `true` or `false`. The bare flag means `true`.
     Switch(fn(&mut Setup, bool)),
     /// A flag without a value, for a feature that flags can only turn on.
@@ -69,7 +71,10 @@ impl Setting {
     pub fn range(&self) -> String {
         match &self.value {
             Value::Number(range, _) if *range.end() == u64::MAX => "a number".into(),
-            Value::Number(range, _) => format!("{} to {}", range.start(), range.end()),
+            Value::Size(range, _) if *range.end() == u64::MAX => "a size".into(),
+            Value::Number(range, _) | Value::Size(range, _) => {
+                format!("{} to {}", range.start(), range.end())
+            }
             Value::Switch(_) | Value::Flag(_) => "true or false".into(),
             Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => {
                 self.placeholder.into()
@@ -94,6 +99,19 @@ impl Setting {
                     range.start(),
                     range.end()
                 )),
+            },
+            Value::Size(range, set) => match text.parse().or_else(|_| parse_size::parse_size(text))
+            {
+                Ok(bytes) if range.contains(&bytes) => {
+                    set(server, bytes);
+                    Ok(())
+                }
+                Ok(_) => Err(format!(
+                    "{text} is not a number from {} to {}",
+                    range.start(),
+                    range.end()
+                )),
+                Err(_) => Err(format!("{text} is not a size, such as 1048576 or 64MiB")),
             },
             Value::Switch(set) | Value::Flag(set) => {
                 set(server, text == "true");

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::id::{Index, NodeId};
 use otterkeeper_node::base::time::Span;
 use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::lifecycle::Uid;
@@ -82,6 +82,9 @@ pub struct Setup {
     /// The settings in which 0.0.0.0 stands for IPv6 too.
     pub(crate) dual_stack: Vec<&'static str>,
     pub(crate) backups: Schedule,
+    pub(crate) memory_bytes: Option<u64>,
+    pub(crate) scrub_interval: Duration,
+    pub(crate) forget_old_copy: Option<Index>,
 }
 
 impl Setup {
@@ -119,6 +122,9 @@ impl Setup {
             discovery: Span(0),
             clickhouse_extensions: false,
             backups: Schedule::default(),
+            memory_bytes: None,
+            scrub_interval: Duration::ZERO,
+            forget_old_copy: None,
         }
     }
 }

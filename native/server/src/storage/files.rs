@@ -50,6 +50,12 @@ pub trait File: Send + 'static {
     fn length(&self) -> io::Result<u64>;
     /// The whole contents of the file.
     fn read_all(&self) -> io::Result<Vec<u8>>;
+    /// Up to `length` bytes from the start of the file.
+    fn read_start(&self, length: usize) -> io::Result<Vec<u8>> {
+        let mut bytes = self.read_all()?;
+        bytes.truncate(length);
+        Ok(bytes)
+    }
     /// Writes all of `bytes` at `offset`. The file grows if necessary.
     fn write_at(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()>;
     /// Makes all written data durable.
@@ -124,6 +130,18 @@ pub(crate) fn create_file(path: &Path) -> io::Result<fs::File> {
     options.mode(0o600).open(path)
 }
 
+/// Reads a file, with zeroes in place of the blocks that the disk cannot read.
+pub(super) fn read_around_errors(path: &Path) -> io::Result<Vec<u8>> {
+    const BLOCK: usize = 4_096;
+    let file = fs::File::open(path)?;
+    let mut bytes = vec![0; usize::try_from(file.length()?).map_err(io::Error::other)?];
+    for (block, offset) in bytes.chunks_mut(BLOCK).zip((0..).step_by(BLOCK)) {
+        // The checksums will show what is missing.
+        let _ = file.read_exact_at(block, offset);
+    }
+    Ok(bytes)
+}
+
 /// A directory of the operating system.
 #[derive(Clone)]
 pub struct Dir {
@@ -194,8 +212,12 @@ impl File for fs::File {
     }
 
     fn read_all(&self) -> io::Result<Vec<u8>> {
-        let length = usize::try_from(self.length()?).map_err(io::Error::other)?;
-        let mut bytes = vec![0; length];
+        self.read_start(usize::MAX)
+    }
+
+    fn read_start(&self, length: usize) -> io::Result<Vec<u8>> {
+        let whole = usize::try_from(self.length()?).map_err(io::Error::other)?;
+        let mut bytes = vec![0; length.min(whole)];
         self.read_exact_at(&mut bytes, 0)?;
         Ok(bytes)
     }

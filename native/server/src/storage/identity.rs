@@ -1,9 +1,12 @@
 //! Identity of a replica, created with the data directory and kept in its file `identity`. The directory's
 //! lock keeps other processes out. `peer` forms a cluster from several replicas.
 
+mod checksum;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
@@ -13,14 +16,19 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{create_directory, create_file};
 
-/// Version of the file `identity`.
-pub(super) const VERSION: u32 = 2;
+/// Version of the file `identity`. Earlier ones may lack the checksum.
+pub(super) const VERSION: u32 = 3;
+/// The version that 0.1.3 reads.
+pub(super) const PREVIOUS_VERSION: u32 = 2;
 /// The version that releases up to 0.1.2 read. It is written for as long as they may start.
 pub(super) const OLD_VERSION: u32 = 1;
 
 /// What to do about a data directory that has lost something.
 pub(crate) fn start_anew() -> String {
-    format!("{REPLACE_MEMBER}. If there is no other member, restore a backup")
+    format!(
+        "{REPLACE_MEMBER}. If there is no other member, restore a backup, or save what is readable \
+         with `otterkeeper recover --export FILE`"
+    )
 }
 
 /// The file with which releases up to 0.1.2 mark a directory that they have not finished filling.
@@ -150,6 +158,10 @@ fn in_use(error: fs::TryLockError) -> io::Error {
     }
 }
 
+pub(super) fn check_stopped(path: &Path) -> io::Result<()> {
+    File::open(path.join("lock")).map_or(Ok(()), |lock| lock.try_lock_shared().map_err(in_use))
+}
+
 /// Contents of the file `identity`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Identity {
@@ -190,6 +202,13 @@ impl Identity {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 refuse_nested(path).map(|()| None)
             }
+            // A server without a cluster has promised nothing, so its ID can still be corrected.
+            Ok(empty)
+                if empty.cluster.is_none()
+                    && empty.record.as_ref().is_some_and(Record::is_empty) =>
+            {
+                Ok(Some(Self { node, ..empty }))
+            }
             Ok(Self { node: other, .. }) if other != node => Err(io::Error::other(format!(
                 "it belongs to member {other}, but this is member {node}"
             ))),
@@ -204,29 +223,40 @@ impl Identity {
             refuse_nested(path)?;
             return Err(io::Error::other("no member has used it"));
         }
-        if let Ok(lock) = File::open(path.join("lock")) {
-            lock.try_lock_shared().map_err(in_use)?;
-        }
+        check_stopped(path)?;
         Self::read(path)
     }
 
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
-        let text = fs::read_to_string(path.join("identity")).map_err(of_file("identity"))?;
-        let damaged = |error: serde_json::Error| {
+        Self::parse(&fs::read(path.join("identity")).map_err(of_file("identity"))?)
+    }
+
+    fn parse(bytes: &[u8]) -> io::Result<Self> {
+        let damaged = |why: &dyn core::fmt::Display| {
             io::Error::other(format!(
-                "its identity file is damaged ({error}): {}",
+                "its identity file is damaged ({why}): {}",
                 start_anew()
             ))
         };
-        // The version comes first, because another version may have other fields.
-        let Version { format } = serde_json::from_str(&text).map_err(damaged)?;
-        if !(OLD_VERSION..=VERSION).contains(&format) {
-            return Err(io::Error::other(format!(
-                "its identity file has format version {format}, but this program reads version \
-                 {VERSION}"
-            )));
+        // The checksum comes first, so that a damaged version does not pass for a later one.
+        let is_intact = checksum::matches(bytes);
+        if is_intact == Some(false) {
+            return Err(damaged(&"it does not match its checksum"));
         }
-        serde_json::from_str(&text).map_err(damaged)
+        let Version { format } = serde_json::from_slice(bytes).map_err(|why| damaged(&why))?;
+        if !(OLD_VERSION..=VERSION).contains(&format) {
+            return Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                format!(
+                    "its identity file has format version {format}, but this program reads version \
+                 {VERSION}"
+                ),
+            ));
+        }
+        if is_intact.is_none() && format == VERSION {
+            return Err(damaged(&"its checksum is missing"));
+        }
+        serde_json::from_slice(bytes).map_err(|why| damaged(&why))
     }
 }
 
@@ -239,6 +269,7 @@ struct Version {
 /// A data directory that is locked for this process as long as the value exists.
 pub struct DataDir {
     path: PathBuf,
+    inode: u64,
     /// Holds the lock.
     _lock: File,
 }
@@ -276,6 +307,7 @@ impl DataDir {
         lock.try_lock().map_err(in_use)?;
         Ok(Self {
             path: path.to_owned(),
+            inode: path.metadata()?.ino(),
             _lock: lock,
         })
     }
@@ -291,8 +323,25 @@ impl DataDir {
     /// # Errors
     /// If the operating system reports an error.
     pub fn store(&self, identity: &Identity) -> io::Result<()> {
-        let text = serde_json::to_string(identity).map_err(io::Error::other)?;
-        put(&self.path, "identity", &text)
+        put(&self.path, "identity", &checksum::sealed(identity)?)
+    }
+
+    /// Whether the path still leads to this directory, which may have been deleted or moved aside.
+    pub(crate) fn is_in_place(&self) -> bool {
+        self.path.metadata().is_ok_and(|it| it.ino() == self.inode)
+            && ["lock", "identity"]
+                .iter()
+                .any(|name| self.path.join(name).exists())
+    }
+
+    /// Whether the file `identity` has these contents, and whether it has a checksum.
+    pub(crate) fn compare(&self, identity: &Identity) -> io::Result<(bool, bool)> {
+        let mut bytes = Vec::new();
+        let mut file = File::open(self.path.join("identity"))?;
+        crate::os::evict_from_cache(&file, 0..file.metadata()?.len());
+        file.read_to_end(&mut bytes)?;
+        let is_equal = Identity::parse(&bytes).is_ok_and(|it| it == *identity);
+        Ok((is_equal, checksum::matches(&bytes).is_some()))
     }
 }
 
@@ -325,6 +374,39 @@ mod tests {
         assert_eq!(mode(data.path().join("identity")), 0o600);
         assert_eq!(mode(log.clone()), 0o700);
         assert_eq!(mode(log.join("1.wal")), 0o600);
+    }
+
+    #[test]
+    fn every_flipped_bit_is_reported_as_damage() {
+        let temporary = tempfile::tempdir().unwrap();
+        let mut identity = DataDir::lock(temporary.path())
+            .unwrap()
+            .identity(NodeId(1))
+            .unwrap();
+        identity.format = VERSION;
+        let sound = checksum::sealed(&identity).unwrap().into_bytes();
+        assert_eq!(Identity::parse(&sound).unwrap(), identity);
+        for bit in 0..8 * sound.len() {
+            let mut bytes = sound.clone();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            let error = Identity::parse(&bytes).unwrap_err().to_string();
+            assert!(error.contains("is damaged"), "{error}");
+        }
+    }
+
+    #[test]
+    fn only_an_empty_directory_can_change_its_id() {
+        let temporary = tempfile::tempdir().unwrap();
+        let data = DataDir::lock(temporary.path()).unwrap();
+        data.identity(NodeId(1)).unwrap();
+        let mut identity = data.identity(NodeId(2)).unwrap();
+        identity.cluster = Some(Cluster {
+            id: RandomId::draw().unwrap(),
+            members: Vec::new(),
+        });
+        data.store(&identity).unwrap();
+        let refusal = data.identity(NodeId(1)).unwrap_err().to_string();
+        assert!(refusal.contains("belongs to member 2"), "{refusal}");
     }
 
     #[test]

@@ -10,12 +10,16 @@ use otterkeeper_node::lifecycle::{
     self, Founder, History, Intent, Lifecycle, Origin, Output, Record, Settings, Stage, State,
 };
 
-use super::identity::{Cluster, DataDir, Identity, Member, OLD_VERSION, Swap, VERSION, random};
+use super::identity::{
+    Cluster, DataDir, Identity, Member, OLD_VERSION, PREVIOUS_VERSION, Swap, VERSION, random,
+};
 use super::markers;
 use crate::os::clock::Clock;
 
 /// The newest feature level of the releases that read only [`OLD_VERSION`].
 const OLD_LEVEL: u32 = 3;
+/// The newest feature level of the release that reads up to [`PREVIOUS_VERSION`].
+const PREVIOUS_LEVEL: u32 = 4;
 
 /// Whether an older release would do the right thing in this state. If not, it must not start.
 fn suits_old_releases(record: &Record) -> bool {
@@ -41,6 +45,8 @@ impl Identity {
         Self {
             format: if suits_old_releases(record) {
                 OLD_VERSION
+            } else if history.is_none_or(|it| it.level <= PREVIOUS_LEVEL) {
+                PREVIOUS_VERSION
             } else {
                 VERSION
             },

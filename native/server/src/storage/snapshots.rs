@@ -145,7 +145,7 @@ pub(crate) fn open(folder: &Path, meta: &SnapshotMeta) -> io::Result<FileReader>
     )
 }
 
-fn reader<R: BufRead>(from: R, meta: &SnapshotMeta) -> io::Result<Reader<R>> {
+pub(super) fn reader<R: BufRead>(from: R, meta: &SnapshotMeta) -> io::Result<Reader<R>> {
     let reader = Reader::open(from)?;
     if reader.meta != *meta {
         return Err(io::Error::other(Flaw::Foreign));

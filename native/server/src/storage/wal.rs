@@ -3,7 +3,8 @@
 //! Raft.
 //!
 //! The log consists of segment files, which are filled with zeroes before they are used, and reused
-//! afterwards. A segment that has grown for one very long record is deleted instead.
+//! afterwards. A segment that has grown for one very long record is deleted instead. A segment that
+//! is free for reuse is not part of the log, so its contents do not matter.
 //!
 //! ```text
 //! 0000000000000007.wal  0000000000000008.wal  0000000000000009.wal      one segment each, by generation
@@ -47,16 +48,19 @@ use otterkeeper_node::raft::message::{Entry, SnapshotMeta, Vote};
 
 use super::files::{File, Files, is_full, lacks_descriptors, patiently};
 
+mod freed;
 pub(crate) mod layout;
 mod mark;
 mod recover;
+pub(crate) mod repair;
+pub(super) mod salvage;
 mod segment;
 
 pub use self::recover::WalError;
 
 use self::layout::{HEADER, Place, Record, SECTOR, State};
 use self::mark::Mark;
-use self::segment::{Attempt, Preparation, Prepared};
+use self::segment::{Attempt, FREE_SEGMENTS, Preparation, Prepared};
 
 /// Bytes of the segments that hold no needed entry. The log writes there before it takes more of the disk.
 static REUSABLE_BYTES: AtomicU64 = AtomicU64::new(0);
@@ -79,6 +83,11 @@ fn with_room<F: Files, T>(files: &F, mut work: impl FnMut() -> io::Result<T>) ->
         WAITS_FOR_ROOM.store(outcome.as_ref().is_err_and(is_full), Ordering::Relaxed);
         outcome
     })
+}
+
+/// Whether the next attempt to prepare a segment may succeed. The scrubber recreates a lost folder.
+fn may_pass(error: &io::Error) -> bool {
+    is_full(error) || lacks_descriptors(error) || error.kind() == io::ErrorKind::NotFound
 }
 
 /// Length of a segment file. Tests use shorter segments.
@@ -104,6 +113,8 @@ pub struct Wal<F: Files> {
     state: State,
     /// Number of segments at the front of `closed` that hold no needed entry.
     free: usize,
+    /// The newest segment that was found damaged, or 0.
+    damaged: u64,
     next: Next<F>,
     buffer: Vec<u8>,
 }
@@ -113,6 +124,7 @@ enum Next<F: Files> {
     Absent,
     /// The segment is being created, usually by another thread.
     Underway(mpsc::Receiver<Attempt<F>>),
+    Failed(Preparation<F>, io::Error),
     Ready(F::File),
 }
 
@@ -172,6 +184,7 @@ impl<F: Files> Wal<F> {
             synced: found.end,
             state: found.state,
             free: 0,
+            damaged: 0,
             next: found.next.map_or(Next::Absent, Next::Ready),
             buffer: Vec::new(),
         };
@@ -231,10 +244,15 @@ impl<F: Files> Wal<F> {
 
     /// Prepares the next segment unless that has been done, so that a change of segments need not wait. `run`
     /// decides where the work is done, usually on another thread. Without this call, the segment is created
-    /// when it is needed.
+    /// when it is needed. Surplus freed segments are deleted in the same way.
     pub fn prepare(&mut self, run: impl FnOnce(Box<dyn FnOnce() + Send>)) {
-        if matches!(self.next, Next::Absent) {
-            let preparation = self.preparation();
+        self.collect_prepared();
+        let has_surplus =
+            self.free > FREE_SEGMENTS || self.free > 0 && self.closed[0].0 <= self.damaged;
+        let is_ready = matches!(self.next, Next::Ready(_));
+        if matches!(self.next, Next::Absent) || is_ready && has_surplus {
+            let mut preparation = self.preparation();
+            preparation.has_name = is_ready;
             let (sender, receiver) = mpsc::sync_channel(1);
             self.next = Next::Underway(receiver);
             run(Box::new(move || {
@@ -242,6 +260,23 @@ impl<F: Files> Wal<F> {
                 let _ = sender.send(preparation.run());
             }));
         }
+    }
+
+    fn collect_prepared(&mut self) {
+        if let Next::Underway(receiver) = &self.next
+            && let Ok(attempt) = receiver.try_recv()
+        {
+            self.next = match attempt {
+                Ok(prepared) => Next::Ready(self.adopt(prepared)),
+                Err((rest, error)) => Next::Failed(rest, error),
+            };
+        }
+    }
+
+    fn adopt(&mut self, prepared: Prepared<F>) -> F::File {
+        self.closed.drain(..prepared.used);
+        self.free -= prepared.used;
+        prepared.file
     }
 
     /// Records the end of the log as synced, so that damage to the last group is noticed too, and makes the
@@ -322,21 +357,18 @@ impl<F: Files> Wal<F> {
     /// synced first, so that only the last segment can have a torn tail.
     fn next_segment(&mut self) -> io::Result<()> {
         self.sync()?;
-        let prepared = match core::mem::replace(&mut self.next, Next::Absent) {
-            Next::Ready(file) => Prepared { file, used: 0 },
-            Next::Underway(receiver) => match receiver.recv().map_err(io::Error::other)? {
-                Ok(prepared) => prepared,
-                // Nothing is lost yet, and what was lacking then may be there by now.
-                Err((rest, error)) if is_full(&error) || lacks_descriptors(&error) => {
-                    rest.finish()?
-                }
-                Err((_, error)) => return Err(error),
-            },
-            Next::Absent => self.preparation().finish()?,
+        let attempt = match core::mem::replace(&mut self.next, Next::Absent) {
+            Next::Ready(file) => Ok(Prepared { file, used: 0 }),
+            Next::Underway(receiver) => receiver.recv().map_err(io::Error::other)?,
+            Next::Failed(rest, error) => Err((rest, error)),
+            Next::Absent => Ok(self.preparation().finish()?),
         };
-        let next = prepared.file;
-        self.closed.drain(..prepared.used);
-        self.free -= prepared.used;
+        let next = self.adopt(match attempt {
+            Ok(prepared) => prepared,
+            // Nothing is lost yet, and what was lacking then may be there by now.
+            Err((rest, error)) if may_pass(&error) => rest.finish()?,
+            Err((_, error)) => return Err(error),
+        });
         self.closed.push_back((self.end.generation, self.highest));
         self.capacity = next.length()?;
         self.current = next;
@@ -371,11 +403,13 @@ impl<F: Files> Wal<F> {
 
     fn preparation(&self) -> Preparation<F> {
         let free = self.closed.iter().take(self.free);
-        Preparation::new(
+        let mut preparation = Preparation::new(
             self.files.clone(),
             self.end.generation + 1,
             self.segment_bytes,
             free.map(|(generation, _)| *generation).collect(),
-        )
+        );
+        preparation.damaged = self.damaged;
+        preparation
     }
 }

@@ -163,6 +163,7 @@ fn table(answers: &Answers) -> Table {
             .find(|member| Some(member.id) == summary.id);
         let role = match (summary.state, own.map(|member| member.standing)) {
             (State::Running, _) if survey::is_in(status, "yielded") => "yielded",
+            (State::Running, _) if survey::is_in(status, "old-copy") => "old-copy",
             (State::Running, _) if survey::is_in(status, "joining") => "learner",
             (State::Running, Some(learner @ MemberRole::Learner)) => learner.as_str(),
             (State::Running, _) => summary.role.as_str(),
@@ -220,13 +221,17 @@ pub(crate) fn verdict(answers: &Answers) -> Option<String> {
     {
         return Some(format!("the cluster has not been formed: {sentence}"));
     }
-    let mut members = statuses(answers).filter(|(_, status)| status.summary.cluster.is_some());
+    // Old copies cannot be replaced without a leader, so its absence comes first.
+    let has_leader = statuses(answers).any(|(_, status)| status.summary.leader.is_some());
+    let mut members = statuses(answers).filter(|(_, status)| {
+        status.summary.cluster.is_some() && (has_leader || !survey::is_in(status, "old-copy"))
+    });
     if let Some(sentence) = members.find_map(|(_, status)| status.waits_for.clone()) {
         return Some(sentence);
     }
     let refusals = refusals(answers);
     // A server that refuses may be the leader, and its reason may be why the others know none.
-    if refusals.is_none() && statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
+    if refusals.is_none() && !has_leader {
         return Some(why_no_leader(answers));
     }
     let mut down = survey::down(answers);

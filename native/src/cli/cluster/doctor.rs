@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+use indicatif::HumanBytes;
 use otterkeeper_api::legacy::{Member, Status};
 use otterkeeper_api::names::{Role, State};
 use otterkeeper_api::status::Warning;
@@ -13,7 +14,7 @@ use serde_json::json;
 
 use super::admin::pending_changes;
 use super::admin::survey::{
-    Answers, NoStatus, refusals, several_clusters, stale_addresses, statuses, survey,
+    Answers, NoStatus, is_in, refusals, several_clusters, stale_addresses, statuses, survey,
 };
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
@@ -145,6 +146,11 @@ fn examine(answers: &Answers) -> Vec<Finding> {
             .map(|text| (Level::Warning, text)),
     );
     findings.extend(statuses(answers).flat_map(warnings));
+    findings.extend(
+        running
+            .iter()
+            .find_map(|(_, status)| largest_subtrees(status)),
+    );
     findings
 }
 
@@ -168,7 +174,7 @@ fn state((server, status): (&String, &Status)) -> Option<Finding> {
 
 /// Whether a member of a cluster that has a leader does not follow it.
 fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
-    (status.summary.state == State::Running && status.summary.leader.is_none()).then(|| {
+    (status.summary.state == State::Running && status.summary.leader.is_none() && !is_in(status, "old-copy")).then(|| {
         let text = format!(
             "{server} is running but has no contact with the leader: check its network, its version and its log"
         );
@@ -218,8 +224,8 @@ fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
 
 /// Whether a server is far behind the leader.
 fn lag(leader: &Status, (server, status): (&String, &Status)) -> Option<Finding> {
-    // A server that waits to be added has no log yet.
-    status.summary.id?;
+    // A server that waits to be added has no log yet, and an old copy gets none.
+    status.summary.id.filter(|_| !is_in(status, "old-copy"))?;
     let behind = leader.commit.0.saturating_sub(status.summary.applied.0);
     (USUAL_LAG < behind).then(|| {
         let text = format!(
@@ -320,7 +326,9 @@ fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
 /// What a server itself warns of.
 fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
     let level = |kind: &str| match kind {
-        Warning::RIVAL_CLUSTER | Warning::LATE_WRITE => Level::Problem,
+        Warning::RIVAL_CLUSTER | Warning::LATE_WRITE | Warning::TREE_FULL | Warning::DAMAGE => {
+            Level::Problem
+        }
         _ => Level::Warning,
     };
     let warnings = status.summary.warnings.iter();
@@ -332,6 +340,29 @@ fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
             )
         })
         .collect()
+}
+
+/// Where the memory of a nearly full tree goes.
+fn largest_subtrees(status: &Status) -> Option<Finding> {
+    let memory = status
+        .summary
+        .memory
+        .as_ref()
+        .filter(|it| it.is_nearly_full())?;
+    let all = Vec::from_iter(memory.largest_subtrees.iter().map(|it| {
+        format!(
+            "{} ({} in {} znodes)",
+            it.path,
+            HumanBytes(it.bytes),
+            it.znodes
+        )
+    }));
+    let text = if all.is_empty() {
+        "run `otterkeeper doctor` as an administrator to see the largest subtrees".into()
+    } else {
+        format!("the largest subtrees: {}", all.join(", "))
+    };
+    Some((Level::Warning, text))
 }
 
 /// Subtrees that hold more than their quota.

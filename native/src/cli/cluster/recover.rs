@@ -1,26 +1,20 @@
 //! `otterkeeper recover`: makes a cluster of one member from its data directory, after a majority of the others was
 //! lost for good. The state at the end of the log becomes the first snapshot of the new cluster.
 
+mod export;
 mod survivor;
 
 use core::time::Duration;
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, bail};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::members::{Member, MemberRole};
-use otterkeeper_node::node::Inheritance;
-use otterkeeper_node::request::Identity;
-use otterkeeper_node::service::acl::SUPER;
-use otterkeeper_server::driver::Clock;
 use otterkeeper_server::os;
-use otterkeeper_server::os::atomic_file::AtomicFile;
-use otterkeeper_server::storage::export_format::writer::Frozen;
-use otterkeeper_server::storage::identity::{self};
+use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::new_cluster::{self, next_steps};
-use otterkeeper_server::storage::store;
 use tokio::time::timeout;
 
 use self::survivor::{Survivor, unusable};
@@ -48,6 +42,7 @@ pub(crate) struct Args {
     #[arg(long)]
     check: bool,
     /// Change nothing: save the directory's znodes as `export` would, to compare or import them.
+    /// From a damaged directory, save what is readable, and exit with 1 if anything may be missing.
     #[arg(long, value_name = "FILE", conflicts_with = "check")]
     export: Option<PathBuf>,
     /// Proceed even if other members of the old cluster are reachable.
@@ -69,15 +64,17 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         [path] => path,
         _ => misused("only --check accepts multiple directories"),
     };
-    let survivor = Survivor::read(path)?;
-    let id = survivor.identity.node;
-    if let Some(other) = args.id.filter(|other| NodeId::of_server(*other) != id) {
+    if let Ok(Identity { node: id, .. }) = Identity::of_stopped(path)
+        && let Some(other) = args.id.filter(|other| NodeId::of_server(*other) != id)
+    {
         let why = anyhow!("it belongs to member {id}, but this is member {other}");
         return Err(why.context(unusable(path)));
     }
     if let Some(file) = &args.export {
-        return export(survivor, file);
+        return export::run(path, file);
     }
+    let survivor = Survivor::read(path)?;
+    let id = survivor.identity.node;
     survivor.check_recoverable()?;
     if !args.force {
         refuse_if_others_answer(&args.access.or_those_of(&settings), &survivor)?;
@@ -146,36 +143,6 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Saves the state at the end of the log, whatever its ACLs say: whoever can read the directory can read all of it.
-fn export(survivor: Survivor, file: &Path) -> anyhow::Result<ExitCode> {
-    let (own, last, zxid) = (
-        alone(&survivor),
-        survivor.last_entry(),
-        survivor.last().0.index,
-    );
-    let inheritance = store::load(&survivor.path, survivor.boot, Inheritance::load)?;
-    let (_, machine) = inheritance.found(own, identity::random()?, Clock::start().now());
-    let ids = vec![Identity {
-        scheme: SUPER.into(),
-        id: String::new(),
-    }];
-    let root = "/".into();
-    let frozen = Frozen {
-        machine,
-        zxid,
-        ids,
-        root,
-    };
-    let unwritable = || format!("cannot write to {}", file.display());
-    let mut whole = AtomicFile::create(file).with_context(unwritable)?;
-    let written = frozen.write(|part| whole.file.write_all(&part));
-    written
-        .and_then(|()| whole.keep())
-        .with_context(unwritable)?;
-    writeln!(io::stdout(), "saved the znodes as of {last}")?;
-    Ok(ExitCode::SUCCESS)
-}
-
 /// Two clusters with the same znodes must not serve beside each other unnoticed.
 fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Result<()> {
     let members = survivor.members.members().iter();
@@ -191,7 +158,8 @@ fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Resu
     Ok(())
 }
 
-/// Whatever accepts a connection counts as alive, unless it says that it is empty. Returns a remark on its answer.
+/// Whatever accepts a connection counts as alive, unless it says that it is empty or an old copy.
+/// Returns a remark on its answer.
 async fn sign_of_life(access: &Access, address: &str) -> Option<String> {
     // A slow name server must not make a running member look lost.
     otterkeeper_client::resolve(address).await.ok()?;
@@ -199,6 +167,7 @@ async fn sign_of_life(access: &Access, address: &str) -> Option<String> {
     drop(connected.ok()?.ok()?);
     match status_of(access, address).await {
         Ok(status) if status["state"] == "joining" || status["state"] == "forming" => None,
+        Ok(status) if status["lifecycle"]["state"] == "old-copy" => None,
         Ok(_) => Some(String::new()),
         Err(why) => Some(format!(" and did not confirm that it is empty ({why})")),
     }

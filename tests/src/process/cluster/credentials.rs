@@ -127,7 +127,7 @@ impl Credentials {
         let mut all = args.to_vec();
         all.extend(["--server", server, "--tls-ca", &authority]);
         let token = format!("--admin-token=@{token}");
-        if args.contains(&"cluster") {
+        if args.contains(&"cluster") || args.contains(&"doctor") {
             all.push(&token);
         }
         let output = otterkeeper(&all);

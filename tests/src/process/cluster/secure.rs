@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::Cluster;
 use super::credentials::{Credentials, LOGIN};
-use crate::process::python;
+use crate::process::{python, wait_until};
 
 impl Cluster {
     /// Starts a secure cluster, and waits until each member serves.
@@ -49,6 +49,19 @@ impl Cluster {
     #[must_use]
     pub fn credentials(&self) -> Arc<Credentials> {
         self.credentials.clone().expect("the cluster is secure")
+    }
+
+    /// Runs a command against a member over TLS until it succeeds, and returns what it said.
+    #[track_caller]
+    pub fn command(&self, number: usize, words: &str) -> String {
+        wait_until(words, || self.try_command(number, words), |(done, _)| *done).1
+    }
+
+    /// Runs a command against a member over TLS: whether it succeeded, and what it said.
+    #[must_use]
+    pub fn try_command(&self, number: usize, words: &str) -> (bool, String) {
+        self.credentials()
+            .run(&self.member(number).http, &Vec::from_iter(words.split(' ')))
     }
 
     /// Whether the cluster has [`credentials`](Self::credentials).

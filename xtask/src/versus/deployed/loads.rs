@@ -19,6 +19,7 @@ use crate::versus::{Args, number, placed, run_bench};
 const LARGE_WRITES: usize = 200;
 const LARGE_BYTES: usize = 900_000;
 const CHILDREN: usize = 200_000;
+const VALUES: usize = 20_000;
 const LISTS: usize = 20;
 const EPHEMERALS: usize = 50_000;
 /// Creates in one multi.
@@ -93,6 +94,19 @@ pub(super) const GROUPS: &[Group] = &[
                 |it| it.lists(),
             ),
         ],
+        ..NEAR
+    },
+    Group {
+        warms_up: false,
+        loads: &[(
+            |scale| {
+                format!(
+                    "overwrites of {} values of 10 kB, one member down",
+                    VALUES * scale
+                )
+            },
+            |it| it.overwrite_degraded(),
+        )],
         ..NEAR
     },
     Group {
@@ -184,6 +198,37 @@ impl<'a> Stage<'a> {
         let figures = self.even(&["-c=64", "-w=16"])?;
         self.peak = Some(figures[0].1);
         Ok(figures)
+    }
+
+    fn overwrite_degraded(&mut self) -> Result<Figures> {
+        let keys = format!("--keys={}", VALUES * self.args.scale);
+        let load = [
+            &keys,
+            "--value-bytes=10000",
+            "--random-values",
+            "-c=1",
+            "-w=64",
+        ];
+        self.bench(&[&load[..], &["--reads=100", "--seconds=0.1"]].concat())?;
+        let (leader, down) = (self.member(0)?, (self.ensemble.leader()? + 1) % 3);
+        let mut pids = self.ensemble.pids();
+        pids.remove(down);
+        self.ensemble.kill(down);
+        let run = [
+            "bench",
+            "--json",
+            "--zk",
+            &leader,
+            "--reuse",
+            "--seconds=20",
+        ];
+        let report = run_bench(&[&run[..], &load].concat())?;
+        let peak = memory(&pids, "VmHWM:");
+        self.ensemble.restart(down)?;
+        Ok(vec![
+            ("a second", number(&report, "per_second")),
+            ("peak memory of a member, MiB", peak),
+        ])
     }
 
     fn overload(&mut self) -> Result<Figures> {

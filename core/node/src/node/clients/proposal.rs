@@ -2,11 +2,13 @@
 
 use bytes::{Bytes, BytesMut};
 
+use super::tree_limit::Growth;
 use crate::base::id::{Index, SessionId};
 use crate::config::EXTENSIONS_LEVEL;
 use crate::node::access::Identities;
 use crate::request::{Batch, Op, Operation};
 use crate::service::command::{LogCommand, WriteRequest};
+use crate::service::tree::Tree;
 use crate::wire;
 
 /// A client's write.
@@ -14,6 +16,7 @@ pub(super) trait Proposal {
     /// Whether it may leave more data behind than there was before.
     fn stores_data(&self) -> bool;
     fn creates_ephemeral(&self) -> bool;
+    fn growth(&self, tree: &Tree) -> Growth;
     /// The bytes of znode data in it.
     fn data_len(&self) -> usize;
     /// The client's sequence number, if the write is safe to retry.
@@ -37,6 +40,14 @@ impl Proposal for WriteRequest {
 
     fn creates_ephemeral(&self) -> bool {
         self.operations().iter().any(creates_ephemeral)
+    }
+
+    fn growth(&self, tree: &Tree) -> Growth {
+        let mut growth = Growth::default();
+        for op in self.operations() {
+            growth.add(op, tree);
+        }
+        growth
     }
 
     fn data_len(&self) -> usize {
@@ -74,6 +85,26 @@ impl Proposal for Batch<Operation> {
             Operation::CreateIfNotExists { mode, .. } => mode.is_ephemeral(),
             _ => false,
         })
+    }
+
+    fn growth(&self, tree: &Tree) -> Growth {
+        let mut growth = Growth::default();
+        for operation in self.parts() {
+            match operation {
+                Operation::Standard(op) => growth.add(op, tree),
+                Operation::CreateIfNotExists {
+                    path,
+                    data,
+                    acl,
+                    mode,
+                    ..
+                } => {
+                    growth.create(path, data.as_ref().map_or(0, Bytes::len), acl, *mode, tree);
+                }
+                _ => {}
+            }
+        }
+        growth
     }
 
     fn data_len(&self) -> usize {

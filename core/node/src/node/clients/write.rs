@@ -159,6 +159,12 @@ impl Clients {
         }
         let pending = self.pending_bytes();
         let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
+        if let Some(reserve) = self.tree_limit.reserve(replica) {
+            let growth = request.growth(replica.machine.tree());
+            if !reserve.admits(&growth, session, client.replies.len(), replica) {
+                return Err(RefusalCause::MemoryFull.into());
+            }
+        }
         let number = client.numbered + 1;
         let beside = client.ids.encoded().len() + BESIDE_REQUEST;
         let command = request.encode((session, epoch, number), &client.ids, &mut self.room);

@@ -1,6 +1,8 @@
 //! When a snapshot is taken, how fast it is saved, and how much of the log stays
 //! (docs/design-rules.md#snapshots).
 
+pub(super) mod early;
+
 use super::Snapshots;
 use crate::base::id::Index;
 use crate::base::time::Span;
@@ -12,7 +14,9 @@ const CATCH_UP_LOGS: u64 = 8;
 /// The most bytes of snapshot for each byte of log.
 const AMPLIFICATION: u64 = 3;
 /// For how long a leader expects a silent member back: enough to reboot a machine.
-pub(super) const ABSENCE: Span = Span::from_ms(300_000);
+const ABSENCE: Span = Span::from_ms(300_000);
+/// The memory of a log entry beside its encoded bytes.
+const PER_ENTRY: u64 = 96;
 
 /// How many parts of a snapshot go to the disk.
 pub(super) struct Pace {
@@ -40,12 +44,35 @@ pub(super) fn pace(replica: &Replica) -> Pace {
     }
 }
 
+/// About how much memory the entries after `index` need.
+fn memory_after(index: Index, replica: &Replica) -> u64 {
+    let raft = &replica.raft;
+    raft.log_bytes_after(index) + PER_ENTRY * raft.last().index.0.saturating_sub(index.0)
+}
+
+fn log_memory(replica: &Replica) -> u64 {
+    let raft = &replica.raft;
+    raft.log_bytes() + PER_ENTRY * (raft.last().index.0 + 1 - raft.first_index().0)
+}
+
 impl Snapshots {
-    /// Whether the log has grown enough since the snapshot up to `covered`.
+    /// Whether the log has grown, or the tree has shrunk, enough since the snapshot at `covered`.
     pub(super) fn is_due(&self, covered: Index, replica: &Replica) -> bool {
         let (raft, config) = (&replica.raft, &replica.config);
         // Entries that a peer still needs would outlast the snapshot, so they do not count.
         let end = self.needed_after(replica).unwrap_or(raft.last().index);
+        let memory = log_memory(replica);
+        if memory > self.budget / 2 {
+            let staying = memory_after(end.min(replica.applied.index), replica);
+            if memory.saturating_sub(staying) > self.budget / 4 {
+                return true;
+            }
+        }
+        let least = config
+            .compact_bytes
+            .max(config.keep_bytes.saturating_mul(2));
+        let tree = replica.machine.tree.counted_bytes();
+        let mut deleted = self.tree_bytes.saturating_sub(tree);
         let mut entries = end.0 + 1 - raft.first_index().0;
         let mut bytes = raft.log_bytes() - raft.log_bytes_after(end);
         if is_large(replica) {
@@ -59,27 +86,55 @@ impl Snapshots {
                 raft.log_bytes_after(covered)
                     .saturating_sub(raft.log_bytes_after(end)),
             );
-            if bytes * AMPLIFICATION < replica.machine.tree.record_bytes() {
-                return false;
-            }
+            deleted = stagger(deleted);
         }
-        bytes
-            > config
-                .compact_bytes
-                .max(2 * config.keep_bytes)
-                .max(self.bytes)
+        // Deletes make little log, but a restart would load everything that they removed.
+        if config.lean && deleted > least.max(tree) {
+            return true;
+        }
+        if is_large(replica) && bytes * AMPLIFICATION < replica.machine.tree.record_bytes() {
+            return false;
+        }
+        // Lessons and recorded runs rely on the paper's rule, which looks at the last snapshot.
+        let proportion = if config.lean { tree / 2 } else { self.bytes };
+        bytes > least.max(proportion)
             || entries > config.compact_entries.max(2 * config.keep_entries)
+    }
+
+    /// Whether new entries must wait. They wait only for a snapshot that is under way, so a member
+    /// that cannot take one stops nothing.
+    pub(in crate::node) fn is_log_full(&self, replica: &Replica) -> bool {
+        log_memory(replica) > self.budget
+            && self.health.mismatch.is_none()
+            && (self.taking.is_some() || replica.raft.is_cutting())
+    }
+
+    /// Under overwrites, each frozen copy can come to need as much memory as the tree.
+    pub(super) fn has_room_for_two_copies(&self, replica: &Replica) -> bool {
+        replica.machine.tree.counted_bytes() < self.budget / 2
     }
 
     /// The entry after which the log is kept for peers that are behind.
     pub(super) fn needed_after(&self, replica: &Replica) -> Option<Index> {
-        let limit = replica.config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
-        let mut needed = replica.raft.catching_up_after(limit.max(self.bytes));
+        let (raft, config) = (&replica.raft, &replica.config);
+        let snapshot = if config.lean {
+            replica.machine.tree.record_bytes()
+        } else {
+            self.bytes
+        };
+        let (memory, share) = (log_memory(replica), self.budget / 4 * 3);
+        let mut affordable = u64::MAX;
+        if memory > share {
+            // Raft counts encoded bytes.
+            affordable = raft.log_bytes() * (share * 1_000 / memory) / 1_000;
+        }
+        let limit = config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
+        let mut needed = raft.catching_up_after(limit.max(snapshot).min(affordable));
         if is_large(replica) {
-            // A longer log would cost more to send than the snapshot.
-            let absent = replica.raft.awaited_after(ABSENCE, self.bytes);
+            // A longer log would save little over the snapshot, and add to the peak memory.
+            let absent = raft.awaited_after(ABSENCE, affordable.min(snapshot / 4 * 3));
             needed = needed.into_iter().chain(absent).min();
         }
-        needed.filter(|_| !replica.config.has(Flaw::SnapshotPartPerRoundTrip))
+        needed.filter(|_| !config.has(Flaw::SnapshotPartPerRoundTrip))
     }
 }

@@ -1,6 +1,7 @@
 //! Windows between members, and limits on what one command or reply may hold.
 
 mod large;
+mod memory;
 mod removals;
 mod session_leases;
 mod transfers;
@@ -30,6 +31,8 @@ struct Trio {
     /// Whether the disks report writes.
     syncs: bool,
     unsynced: [Option<NodeInput>; 3],
+    /// How long each disk takes for a part of a snapshot.
+    save_ms: [u64; 3],
     /// How many of the next messages with forwarded commands are lost.
     lose_forwards: usize,
     forwarded_bytes: usize,
@@ -59,6 +62,7 @@ impl Trio {
             inputs: Default::default(),
             delay_ms: [Some(0); 3],
             syncs: true,
+            save_ms: [0; 3],
             unsynced: Default::default(),
             lose_forwards: 0,
             forwarded_bytes: 0,
@@ -134,7 +138,11 @@ impl Trio {
                 NodeOutput::Write { id, .. } => {
                     self.unsynced[member] = Some(NodeInput::Written(id))
                 }
-                NodeOutput::Save { id, .. } => self.tell(member, NodeInput::Saved(id)),
+                NodeOutput::Save { id, .. } => {
+                    let done = self.now + Span::from_ms(self.save_ms[member]);
+                    let place = self.inputs[member].partition_point(|(at, _)| *at <= done);
+                    self.inputs[member].insert(place, (done, NodeInput::Saved(id)));
+                }
                 NodeOutput::Send { to, message } => self.send(member, to.0 as usize - 1, message),
                 NodeOutput::Reply { reply, .. } => {
                     self.replies += usize::from(reply.result.is_ok());

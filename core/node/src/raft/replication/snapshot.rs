@@ -82,10 +82,9 @@ impl Raft {
             .filter(move |peer| self.now < peer.heard + silence)
     }
 
-    /// Like `offers_snapshot`, but without peers that have been silent for this long.
-    pub(crate) fn expects_pull(&self, silence: Span) -> bool {
-        self.heard_within(silence)
-            .any(|peer| matches!(peer.stream, Stream::Snapshot { .. }))
+    /// Whether this leader has heard from a peer within this time.
+    pub(crate) fn has_heard(&self, id: NodeId, silence: Span) -> bool {
+        self.heard_within(silence).any(|peer| peer.id == id)
     }
 
     /// The entry after which peers will need the log if they come back.

@@ -23,6 +23,8 @@ pub(crate) struct Acls {
     idle: Vec<u32>,
     /// The sum of the lists' hashes.
     digest: u64,
+    /// About how much memory the lists need.
+    pub(super) bytes: u64,
 }
 
 #[derive(Clone)]
@@ -46,6 +48,7 @@ impl Acls {
             by_list: Map::new(),
             idle: Vec::new(),
             digest: 0,
+            bytes: 0,
         }
     }
 
@@ -114,6 +117,7 @@ impl Acls {
                 && let Some(kept) = self.by_number.remove(by_number(number))
             {
                 let packed = pack(&kept.list);
+                self.bytes -= memory(&kept.list, &packed);
                 self.by_list.remove(by_list(&packed));
                 self.digest = self.digest.wrapping_sub(digest(number, &packed));
             }
@@ -143,6 +147,7 @@ impl Acls {
 
     fn keep(&mut self, number: u32, list: &[Acl], packed: Vec<u8>) {
         self.digest = self.digest.wrapping_add(digest(number, &packed));
+        self.bytes += memory(list, &packed);
         self.by_number.insert(Kept {
             number,
             list: list.into(),
@@ -184,6 +189,11 @@ impl Acls {
         }
         low
     }
+}
+
+/// A list is in both maps, and each of its entries has two strings.
+const fn memory(list: &[Acl], packed: &[u8]) -> u64 {
+    (128 + 64 * list.len() + 2 * packed.len()) as u64
 }
 
 /// Packs a list, so that equal lists give equal bytes, and different lists different bytes.

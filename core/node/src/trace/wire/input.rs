@@ -55,6 +55,9 @@ enum Enclosed {
     PeerPromise(NodeId, Span),
     EarlierPromise(Span),
     EndSession(u64, SessionId, bool),
+    MemoryBudget(u64, u64),
+    RewriteSnapshot,
+    OldCopy,
 }
 
 impl StoredInput {
@@ -101,6 +104,12 @@ impl StoredInput {
                 session,
                 at_once,
             } => Enclosed::EndSession(tag, session, at_once).seal(),
+            NodeInput::MemoryBudget {
+                tree_bytes,
+                log_bytes,
+            } => Enclosed::MemoryBudget(tree_bytes, log_bytes).seal(),
+            NodeInput::RewriteSnapshot => Enclosed::RewriteSnapshot.seal(),
+            NodeInput::OldCopy => Enclosed::OldCopy.seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -178,6 +187,12 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
             session,
             at_once,
         },
+        Enclosed::MemoryBudget(tree_bytes, log_bytes) => NodeInput::MemoryBudget {
+            tree_bytes,
+            log_bytes,
+        },
+        Enclosed::RewriteSnapshot => NodeInput::RewriteSnapshot,
+        Enclosed::OldCopy => NodeInput::OldCopy,
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

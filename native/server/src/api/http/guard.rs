@@ -237,6 +237,18 @@ pub(super) async fn permit(
     })
 }
 
+/// Whether the sender could download a backup, and so may see any path.
+pub(super) async fn may_see_paths(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> bool {
+    check_reach(Access::Everything.reach("POST"), site, arrival, headers)
+        .await
+        .is_ok()
+        && may_see_everything(site, arrival, headers).await.is_ok()
+}
+
 async fn may_administer(
     site: &SiteHandle,
     arrival: &Arrival,

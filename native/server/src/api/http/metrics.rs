@@ -41,11 +41,13 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
     }
     process(site, &mut metrics);
     upkeep::put(&mut metrics);
+    upkeep::put_damage(&mut metrics);
     if let Some(hub) = site.hub.get() {
         counters(hub, &mut metrics);
         hub.with_view(|view| {
             state(view, &mut metrics);
             upkeep::put_history(&site.peers, view, &mut metrics);
+            upkeep::put_memory(&site.peers.memory(view), &mut metrics);
             quotas(view, &mut metrics);
         });
     }

@@ -8,7 +8,8 @@ use crate::peer::Peers;
 
 fn still_runs(id: NodeId) -> String {
     format!(
-        "member {id} is still running with its data directory: give the empty server a different --id, unless you mean to retire that disk"
+        "member {id} is still running with its data directory: give the empty server a different \
+         --id, or, to retire that directory, restart the member with an empty one"
     )
 }
 

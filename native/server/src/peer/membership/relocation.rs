@@ -133,7 +133,7 @@ impl Peers {
             let differs = both_known && *member.address != *peer.listed;
             if differs && had != Some(&member.address) {
                 tracing::warn!(
-                    "member {} is at {} according to --peer, but at {} according to the cluster configuration: trying both",
+                    "member {} is at {} according to --peer, but at {} according to the cluster configuration",
                     member.id,
                     peer.listed,
                     member.address
@@ -173,6 +173,14 @@ impl Peers {
             for member in &members {
                 joining.extend(self.moved(member).await);
             }
+            // Two members that have swapped addresses can only be changed together.
+            let own = self.0.members.borrow().member(self.own_id()).cloned();
+            if let Some(own) = own
+                && !own.address.is_empty()
+                && joining.iter().any(|it| it.address == own.address)
+            {
+                joining.extend(self.moved(&own).await);
+            }
             if joining.is_empty() {
                 continue;
             }
@@ -208,6 +216,8 @@ impl Peers {
         }
         let words = peer.as_ref().map_or(&self.0.said, |peer| &peer.said);
         let said = words.borrow().clone();
+        let is_replaced = self
+            .life(|life, _| life.replacement(member.id, &member.address) == Some(&said.address));
         let mut known = vec![said.address];
         if let Some(peer) = &peer {
             known.extend([peer.dialled.borrow().clone(), peer.listed.clone()]);
@@ -217,7 +227,7 @@ impl Peers {
         // A cluster that was restored from a backup has no addresses yet.
         let is_unknown = member.address.is_empty();
         if !known.is_empty() && (is_unknown || said.confirmed != member.address) {
-            if !is_unknown && self.answers(member, &member.address).await {
+            if !is_unknown && !is_replaced && self.answers(member, &member.address).await {
                 words.borrow_mut().confirmed.clone_from(&member.address);
             } else {
                 address = self.first_answer(member, known).await;
@@ -249,10 +259,14 @@ impl Peers {
         String::new()
     }
 
-    /// Whether this very member answers at the address.
+    /// Whether this very member answers at the address. A clone differs only in its process.
     async fn answers(&self, member: &Member, address: &str) -> bool {
-        let met = self.meet(member.id, address).await;
-        met.is_ok_and(|met| met.replica.number() == member.replica)
+        let Ok(reply) = self.greet(member.id, address).await else {
+            return false;
+        };
+        let peer = self.peer(member.id);
+        let process = peer.as_ref().map_or(&self.0.process, |it| &it.process);
+        reply.replica.number() == member.replica && reply.process == *process.borrow()
     }
 }
 

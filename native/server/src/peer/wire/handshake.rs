@@ -56,6 +56,9 @@ pub(in crate::peer) struct Hello {
     /// Whether the sender answers questions.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub(in crate::peer) answers: bool,
+    /// The largest tree that the sender's memory budget allows, if it enforces one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::peer) tree_limit: Option<u64>,
     /// What proves that the sender knows the secret of the members.
     #[serde(flatten)]
     pub(in crate::peer) proof: SecretProof,

@@ -65,7 +65,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Maximum bytes of replies and events buffered for one client.",
         caution: "A client that falls further behind is disconnected but keeps its session. Its \
                   largest reply does not count toward the limit.",
-        value: Value::Number(&(0..=MAX_U32), |server, bytes| {
+        value: Value::Size(&(0..=MAX_U32), |server, bytes| {
             server.limits.unsent_bytes = bytes as usize
         }),
     },
@@ -122,7 +122,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         caution: "Larger requests are refused. A limit above 8 MiB requires feature level 3 and \
                   applies only to znode data. ZooKeeper clients cannot read a reply larger than \
                   their own jute.maxbuffer.",
-        value: Value::Number(&(0..=MAX_REQUEST_BYTES as u64), |server, bytes| {
+        value: Value::Size(&(0..=MAX_REQUEST_BYTES as u64), |server, bytes| {
             server.node.request_bytes = bytes as u32;
         }),
     },

@@ -1,4 +1,6 @@
-//! Snapshots, backups and logs.
+//! Memory, snapshots, backups and logs.
+
+use otterkeeper_node::base::id::Index;
 
 use crate::settings::setting::{Preset, Setting, Value};
 
@@ -12,15 +14,53 @@ pub(super) const SETTINGS: &[Setting] = &[
         value: Value::Switch(|server, is_on| server.allows_incomplete = is_on),
     },
     Setting {
+        name: "forget-old-copy",
+        placeholder: "ENTRY",
+        default: Preset::Off,
+        purpose: "Lets a member in the state old-copy vote again with the data that it has. The \
+                  value is the entry that its log and `otterkeeper doctor` name.",
+        caution: "If the directory really is an old copy, acknowledged writes may be lost.",
+        value: Value::Number(&(0..=u64::MAX), |server, entry| {
+            server.forget_old_copy = Some(Index(entry))
+        }),
+    },
+    Setting {
+        name: "memory-bytes",
+        placeholder: "BYTES",
+        default: Preset::Off,
+        purpose: "Memory that this member may use, such as `2GiB`, or 0 for no limit. Writes that \
+                  grow the tree are refused once it needs about a quarter of that. If unset, the \
+                  container's limit or the machine's memory applies, but only causes warnings \
+                  unless the cluster was founded empty at feature level 5 or above.",
+        caution: "The lowest value among the voters limits the tree. A small budget also lowers \
+                  --flight-bytes and --keep-bytes.",
+        value: Value::Size(&(0..=u64::MAX), |server, bytes| {
+            server.memory_bytes = Some(bytes)
+        }),
+    },
+    Setting {
+        name: "scrub-interval",
+        placeholder: "DURATION",
+        default: Preset::Is("1m"),
+        purpose: "Pause between two passes in which the member rereads its files, at up to 4 MiB/s, \
+                  and replaces damaged ones. `0s` disables this.",
+        caution: "Damage that is not found before the next restart keeps the member from starting.",
+        value: Value::Text(|server, text| {
+            let wrong = |_| format!("{text} is not a duration, such as 30s or 1h");
+            server.scrub_interval = humantime::parse_duration(text).map_err(wrong)?;
+            Ok(())
+        }),
+    },
+    Setting {
         name: "compact-bytes",
         placeholder: "BYTES",
         default: Preset::Is("33554432"),
         purpose: "Log size in bytes that triggers a snapshot, provided that the log is also \
-                  larger than both the last snapshot and twice --keep-bytes. When writes are \
-                  infrequent, a quarter of this size can trigger one.",
+                  larger than both half the tree and twice --keep-bytes. When writes \
+                  are infrequent, a quarter of this size can trigger one.",
         caution: "Low values keep the disk busy with snapshots; high values use more memory and \
                   slow down startup.",
-        value: Value::Number(&(0..=u64::MAX), |server, bytes| {
+        value: Value::Size(&(0..=u64::MAX), |server, bytes| {
             server.node.compact_bytes = bytes
         }),
     },
@@ -53,7 +93,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Maximum total size in bytes of the log entries retained by --keep-entries.",
         caution: "With low values, slow followers are sent full snapshots; high values use more \
                   memory.",
-        value: Value::Number(&(0..=u64::MAX), |server, bytes| {
+        value: Value::Size(&(0..=u64::MAX), |server, bytes| {
             server.node.keep_bytes = bytes
         }),
     },
@@ -66,7 +106,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   delete.",
         caution: "If it is too low, sessions and snapshots can fill the disk, and the server then \
                   waits for free space.",
-        value: Value::Number(&(0..=u64::MAX), |server, bytes| server.disk_reserve = bytes),
+        value: Value::Size(&(0..=u64::MAX), |server, bytes| server.disk_reserve = bytes),
     },
     Setting {
         name: "flight-bytes",
@@ -77,7 +117,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   collects the recordings. 0 disables the recorder.",
         caution: "If it is too low, a busy server keeps only the last few seconds before an \
                   incident.",
-        value: Value::Number(&(0..=u64::MAX), |server, bytes| {
+        value: Value::Size(&(0..=u64::MAX), |server, bytes| {
             server.flight_bytes = bytes;
             server.node.notes = bytes != 0;
         }),

@@ -9,6 +9,8 @@
 //! piece counts the parts. In version 2, which needs feature level 4, each part is a raw Snappy
 //! block.
 
+pub(crate) mod salvage;
+
 use core::fmt;
 use core::iter;
 use std::io::{self, BufRead, ErrorKind, Read};

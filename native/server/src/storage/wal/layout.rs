@@ -144,10 +144,7 @@ pub(super) fn read_group(bytes: &[u8], salt: u64, generation: u64) -> Option<Gro
     if u64_at(header, 8) != generation {
         return None;
     }
-    let length = u32::from_le_bytes(header[4..8].try_into().expect("four bytes")) as usize;
-    if length < HEADER {
-        return None;
-    }
+    let length = claimed_length(header)?;
     let group = bytes.get(..length)?;
     if group[..4] != checksum(salt, &group[4..]).to_le_bytes() {
         return None;
@@ -160,6 +157,12 @@ pub(super) fn read_group(bytes: &[u8], salt: u64, generation: u64) -> Option<Gro
         records: &group[HEADER..],
         padded: length.next_multiple_of(SECTOR),
     })
+}
+
+/// The length in the header at the start of `bytes`, which may be damaged.
+pub(super) fn claimed_length(bytes: &[u8]) -> Option<usize> {
+    let length = Reader(bytes.get(4..)?).u32()? as usize;
+    (length >= HEADER).then_some(length)
 }
 
 /// Whether the header at the start of `bytes` has this generation, even if the group is damaged.
@@ -272,6 +275,21 @@ pub(super) fn read_records(bytes: &Bytes) -> impl Iterator<Item = Option<Record>
         }
         Some(record)
     })
+}
+
+/// The highest index from which a group's records keep the log. Entries are not decoded.
+pub(super) fn keep_from_of(records: &[u8]) -> Index {
+    let (mut reader, mut state) = (Reader(records), State::default());
+    while let Some(length) = Reader(reader.0).u32()
+        && let Some(bytes) = reader.take(4 + length as usize)
+    {
+        if matches!(bytes.get(4), Some(&(OPENING | CUT)))
+            && let Some(record) = Reader(bytes).record(&Bytes::new())
+        {
+            state.apply(&record);
+        }
+    }
+    state.keep_from
 }
 
 /// The version that the records of a group begin with, if they begin with an opening.

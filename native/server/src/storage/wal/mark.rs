@@ -81,6 +81,20 @@ impl<F: Files> Mark<F> {
         self.report(written);
     }
 
+    /// Rewrites the mark unless its file names this position. Returns whether it did.
+    pub(super) fn mend(&mut self, synced: Place) -> bool {
+        let is_sound = match self.files.open(NAME).and_then(|file| file.read_all()) {
+            Ok(bytes) => decode(&bytes, self.salt) == Some(synced),
+            Err(error) => error.kind() != io::ErrorKind::NotFound,
+        };
+        if is_sound {
+            return false;
+        }
+        self.file = None;
+        self.set(synced);
+        !self.is_failing
+    }
+
     /// Makes the mark durable.
     pub(super) fn sync(&mut self) {
         let mut synced = self.file().and_then(File::sync);

@@ -11,8 +11,8 @@ use otterkeeper_node::node::reaches_mark;
 use otterkeeper_node::raft::message::Entry;
 
 use super::layout::{self, Place, Record, SECTOR, State};
-use super::segment::{FILLING, Preparation, segment_name};
-use super::{IfAbsent, mark};
+use super::segment::{FILLING, Preparation, generations, segment_name};
+use super::{IfAbsent, freed, mark};
 use crate::storage::files::{File, Files};
 use crate::storage::identity::start_anew;
 
@@ -147,9 +147,14 @@ fn read_segments<F: Files>(
     segment_bytes: u64,
     replay: &mut Replay,
 ) -> Result<Segments<F::File>, WalError> {
-    let generations = generations(files)?;
+    let all = generations(files)?;
+    let (freed, generations) = all.split_at(freed::count(files, &all, salt)?);
+    check_no_gap(generations)?;
     let mut segments = Segments {
-        closed: VecDeque::new(),
+        closed: freed
+            .iter()
+            .map(|generation| (*generation, Index(0)))
+            .collect(),
         last: None,
         unused: Vec::new(),
         end: Place {
@@ -157,7 +162,7 @@ fn read_segments<F: Files>(
             offset: 0,
         },
     };
-    for generation in generations {
+    for &generation in generations {
         let segment = load(files, generation)?;
         let length = segment.bytes.len() as u64;
         // A segment gets its name when it has its whole length on the disk.
@@ -282,20 +287,14 @@ impl<F: File> Segment<F> {
     }
 }
 
-/// The generations of the segment files, ascending and without gaps.
-fn generations<F: Files>(files: &F) -> Result<Vec<u64>, WalError> {
-    let mut generations: Vec<u64> = (files.list()?.iter())
-        .filter_map(|name| name.strip_suffix(".wal"))
-        .filter_map(|stem| u64::from_str_radix(stem, 16).ok())
-        .collect();
-    generations.sort_unstable();
+fn check_no_gap(generations: &[u64]) -> Result<(), WalError> {
     for pair in generations.windows(2) {
         if pair[0] + 1 != pair[1] {
             let missing = segment_name(pair[0] + 1);
             return Err(WalError::Damaged(format!("segment {missing} is missing")));
         }
     }
-    Ok(generations)
+    Ok(())
 }
 
 fn load<F: Files>(files: &F, generation: u64) -> io::Result<Segment<F::File>> {
@@ -414,10 +413,15 @@ impl Replay {
                 WalError::Damaged(format!("segment {name}, byte {}: {what}", end.offset))
             };
             if end.offset == 0 {
-                if end_before.is_some_and(|before| before != group.synced) {
-                    return Err(damaged(
-                        "the previous segment does not end where this one expects",
-                    ));
+                if let Some(before) = end_before
+                    && before != group.synced
+                {
+                    return Err(WalError::Damaged(format!(
+                        "segment {} is readable up to byte {}, but it ended at byte {}",
+                        segment_name(before.generation),
+                        before.offset,
+                        group.synced.offset
+                    )));
                 }
                 self.highest_before = core::mem::take(&mut self.highest);
             }

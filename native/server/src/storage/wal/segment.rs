@@ -7,13 +7,31 @@ use super::with_room;
 use crate::storage::files::{File, Files};
 
 /// Limit on freed segments that are kept for reuse.
-const FREE_SEGMENTS: usize = 8;
+pub(super) const FREE_SEGMENTS: usize = 8;
 
 /// Name of a segment file while it is filled with zeroes.
 pub(super) const FILLING: &str = "filling.tmp";
 
 pub(super) fn segment_name(generation: u64) -> String {
     format!("{generation:016x}.wal")
+}
+
+/// The generations of the segment files, ascending.
+pub(super) fn generations<F: Files>(files: &F) -> io::Result<Vec<u64>> {
+    let mut generations: Vec<u64> = (files.list()?.iter())
+        .filter_map(|name| name.strip_suffix(".wal"))
+        .filter_map(|stem| u64::from_str_radix(stem, 16).ok())
+        .collect();
+    generations.sort_unstable();
+    Ok(generations)
+}
+
+/// The length of a segment, or 0 if it is missing.
+pub(super) fn length_of<F: Files>(files: &F, generation: u64) -> io::Result<u64> {
+    match files.open(&segment_name(generation)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
+        file => file?.length(),
+    }
 }
 
 /// The work of preparing the next segment. It can run on another thread, and goes on where it failed.
@@ -26,7 +44,9 @@ pub(super) struct Preparation<F> {
     /// Number of freed segments that were deleted or reused.
     used: usize,
     /// Whether the segment has its zeroes and its name.
-    has_name: bool,
+    pub(super) has_name: bool,
+    /// Freed segments up to this generation may be on bad sectors, and are not reused.
+    pub(super) damaged: u64,
 }
 
 /// A segment that is ready for writing.
@@ -48,6 +68,7 @@ impl<F: Files> Preparation<F> {
             free,
             used: 0,
             has_name: false,
+            damaged: 0,
         }
     }
 
@@ -73,31 +94,36 @@ impl<F: Files> Preparation<F> {
         })
     }
 
-    fn has_grown(&self, generation: u64) -> io::Result<bool> {
-        let length = self.files.open(&segment_name(generation))?.length()?;
-        Ok(self.segment_bytes < length)
+    fn is_surplus(&self, generation: u64) -> io::Result<bool> {
+        Ok(self.free.len() > FREE_SEGMENTS
+            || generation <= self.damaged
+            || length_of(&self.files, generation)? != self.segment_bytes)
     }
 
     fn go_on(&mut self) -> io::Result<F::File> {
         let name = segment_name(self.generation);
-        while !self.has_name {
-            match self.free.front() {
-                Some(surplus) if FREE_SEGMENTS < self.free.len() || self.has_grown(*surplus)? => {
-                    self.files.remove(&segment_name(*surplus))?;
-                }
-                Some(reused) => {
-                    self.files.rename(&segment_name(*reused), &name)?;
-                    self.has_name = true;
-                }
-                None => {
-                    let mut file = self.files.create(FILLING)?;
-                    fill(&mut file, self.segment_bytes)?;
-                    file.sync()?;
-                    self.files.rename(FILLING, &name)?;
-                    self.has_name = true;
-                }
+        while let Some(&oldest) = self.free.front()
+            && self.is_surplus(oldest)?
+        {
+            match self.files.remove(&segment_name(oldest)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => removed?,
             }
-            self.used += usize::from(self.free.pop_front().is_some());
+            self.free.pop_front();
+            self.used += 1;
+        }
+        if !self.has_name || length_of(&self.files, self.generation)? < self.segment_bytes {
+            if let Some(reused) = self.free.front() {
+                self.files.rename(&segment_name(*reused), &name)?;
+                self.free.pop_front();
+                self.used += 1;
+            } else {
+                let mut file = self.files.create(FILLING)?;
+                fill(&mut file, self.segment_bytes)?;
+                file.sync()?;
+                self.files.rename(FILLING, &name)?;
+            }
+            self.has_name = true;
         }
         self.files.sync_names()?;
         self.files.open(&name)

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use otterkeeper_api::ErrorReply;
 use otterkeeper_api::legacy::Status;
 use otterkeeper_api::names::Role;
+use otterkeeper_node::lifecycle::keep_successor;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use otterkeeper_server::peer::KEEP_ONE_CLUSTER;
 use serde::Deserialize;
@@ -179,7 +180,7 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
         let any = |holds: fn(&Status) -> bool| members.iter().any(|(_, status)| holds(status));
         let state = if any(|it| is_in(it, "yielded")) {
             "has yielded, and serves nothing"
-        } else if any(|it| it.waits_for.is_some()) {
+        } else if any(|it| it.waits_for.is_some() && !is_in(it, "old-copy")) {
             "restored or recovered, has never served"
         } else if any(|it| it.summary.leader.is_some()) {
             "serving clients"
@@ -196,10 +197,28 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
     let clusters: Vec<String> = clusters.values().map(describe).collect();
     (1 < clusters.len()).then(|| {
         format!(
-            "these servers form {} separate clusters ({}): {KEEP_ONE_CLUSTER}",
+            "these servers form {} separate clusters ({}): {}",
             clusters.len(),
-            clusters.join("; ")
+            clusters.join("; "),
+            succession(answers).unwrap_or_else(|| KEEP_ONE_CLUSTER.into())
         )
+    })
+}
+
+/// The advice if `recover` has made one of the clusters from another. A recovery that has never
+/// served does not outrank an original that still does.
+fn succession(answers: &Answers) -> Option<String> {
+    statuses(answers).find_map(|(_, new)| {
+        new.summary.supersedes.iter().find_map(|id| {
+            let old =
+                || statuses(answers).filter(|(_, it)| it.summary.cluster.as_ref() == Some(id));
+            let is_needless =
+                is_in(new, "provisional") && old().any(|(_, it)| it.summary.leader.is_some());
+            let servers = Vec::from_iter(old().map(|(server, _)| server.as_str())).join(", ");
+            let advice = keep_successor(new.summary.cluster.as_ref()?, id);
+            (!servers.is_empty() && !is_needless)
+                .then(|| format!("{advice}. The servers to stop: {servers}"))
+        })
     })
 }
 

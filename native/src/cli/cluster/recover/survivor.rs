@@ -1,13 +1,12 @@
 //! What the data directory of a stopped member says about its cluster. Reading it changes nothing.
 
 use core::time::Duration;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, bail};
 use otterkeeper_node::base::id::LogId;
 use otterkeeper_node::base::time::Time;
-use otterkeeper_node::lifecycle::State;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::Boot;
 use otterkeeper_node::raft::message::Payload;
@@ -17,13 +16,10 @@ use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::store::Store;
 
 pub(super) struct Survivor {
-    pub(super) path: PathBuf,
     pub(super) identity: Identity,
     pub(super) boot: Boot,
     /// The last members that it knew.
     pub(super) members: Configuration,
-    /// Whether a server would serve from it. It would not after an interrupted recovery.
-    can_serve: bool,
 }
 
 pub(super) fn unusable(path: &Path) -> String {
@@ -41,8 +37,6 @@ impl Survivor {
             let members = configuration_of(&boot)
                 .context("its cluster never had a leader, so there is nothing to recover")?;
             Ok(Self {
-                can_serve: matches!(identity.record(path)?.state, State::Member(_)),
-                path: path.into(),
                 identity,
                 boot,
                 members,
@@ -55,11 +49,6 @@ impl Survivor {
         let id = self.identity.node;
         if self.members.member(id).is_none() {
             bail!("member {id} was removed from its cluster: recover from a current member");
-        }
-        if self.members.members().len() == 1 && self.can_serve {
-            bail!(
-                "member {id} is already a single-member cluster: start it with `otterkeeper serve`"
-            );
         }
         Ok(())
     }

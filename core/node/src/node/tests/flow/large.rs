@@ -7,7 +7,7 @@ use crate::request::CreateMode;
 
 const TREE_BYTES: u64 = 300_000;
 
-fn large() -> Trio {
+pub(super) fn large() -> Trio {
     let mut trio = Trio::new(|config| {
         config.lean = true;
         (config.compact_bytes, config.compact_entries) = (1_000, 10);

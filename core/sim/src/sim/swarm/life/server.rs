@@ -126,6 +126,8 @@ impl World {
             promise: config.promise(),
             zookeeper: self.zookeeper.as_ref().and_then(|it| it.files_of(id)),
             planted: self.flaw,
+            // `auto-join` needs it, and the other runs cover clusters without it.
+            authenticates_peers: self.auto_join,
             ..Settings::offline(id)
         };
         let record = server.record.clone();
@@ -219,6 +221,10 @@ impl World {
             match output {
                 Output::Store(record) | Output::Remember(record) => {
                     server.record = Some(record);
+                    if run.life.is_old_copy() && !server.is_old_copy {
+                        let text = format!("server {id} takes itself for an old copy");
+                        self.breach(Property::NoHalt, text);
+                    }
                     if let Some(status) = self.status(id) {
                         self.reach(status.phase);
                     }

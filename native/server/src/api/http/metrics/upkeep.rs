@@ -1,13 +1,15 @@
-//! Metrics of what goes stale unless someone looks after it: certificates, backups and mirrors.
+//! Metrics of what someone must look after: certificates, backups, mirrors, memory and damage.
 
 use std::time::SystemTime;
 
+use otterkeeper_api::status::Memory;
 use otterkeeper_node::node::View;
 
 use super::Metrics;
 use crate::driver::backup;
 use crate::peer::Peers;
 use crate::telemetry::certificate_expiry;
+use crate::telemetry::damage::Damage;
 
 pub(super) fn put(metrics: &mut Metrics) {
     let name = "certificate_expiry_timestamp_seconds";
@@ -39,6 +41,13 @@ pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) 
     let alarm = peers.life(|life, _| life.rival_alarm().or(life.late_write_alarm()));
     let help = "1 if another cluster claims this server, or ZooKeeper wrote after the take-over.";
     metrics.put("gauge", "second_history", help, u8::from(alarm.is_some()));
+    let help = "1 if this member runs on an old copy of its data directory, and does not vote.";
+    metrics.put(
+        "gauge",
+        "old_copy",
+        help,
+        u8::from(peers.life(|life, _| life.is_old_copy())),
+    );
     let is_mirror = view.machine().is_mirror();
     let help = "1 while the cluster mirrors a ZooKeeper ensemble and accepts no writes.";
     metrics.put("gauge", "mirror", help, u8::from(is_mirror));
@@ -48,5 +57,37 @@ pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) 
         "mirror_feeding",
         help,
         u8::from(is_mirror && peers.is_feeding()),
+    );
+}
+
+pub(super) fn put_memory(memory: &Memory, metrics: &mut Metrics) {
+    let help = "Size of the tree as the memory budget counts it.";
+    metrics.put("gauge", "tree_bytes", help, memory.tree_bytes);
+    if let Some(limit) = memory.tree_limit_bytes {
+        let help = "Largest tree that the memory budget allows.";
+        metrics.put("gauge", "tree_limit_bytes", help, limit);
+    }
+    let help = "1 while writes that grow the tree are refused.";
+    metrics.put("gauge", "tree_full", help, u8::from(memory.is_full()));
+}
+
+pub(super) fn put_damage(metrics: &mut Metrics) {
+    let mut put = |kind, name, help, value: fn(Damage) -> u64| {
+        metrics.head(kind, name, help);
+        for (damage, label) in Damage::ALL {
+            metrics.sample(name, &format!("{{what=\"{label}\"}}"), value(damage));
+        }
+    };
+    put(
+        "gauge",
+        "damaged",
+        "1 while damage has not been repaired.",
+        |it| it.is_open().into(),
+    );
+    put(
+        "counter",
+        "damage_found_total",
+        "How often damage was found.",
+        Damage::count,
     );
 }

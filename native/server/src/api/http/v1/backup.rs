@@ -17,6 +17,7 @@ use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
 use crate::driver::backup::file::encode;
+use crate::telemetry::damage::Damage;
 
 /// The query of the request.
 #[derive(Deserialize)]
@@ -34,6 +35,10 @@ pub(in crate::api::http) async fn backup(
     Params(BackupQuery { old }): Params<BackupQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
+    if Damage::Memory.is_open() {
+        let why = "its data does not match its digest: take the backup from another member";
+        return Err(Refusal::unavailable(why));
+    }
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
     let (meta, machine) = on_node(&site, async move |_, hub| {

@@ -20,15 +20,41 @@ use crate::api::cluster_report::{
     lifecycle, role_name, standing_name, state_without_node, stream_name,
 };
 use crate::api::http::config_acl;
-use crate::api::http::guard::is_administrator;
+use crate::api::http::guard::{is_administrator, may_see_paths};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, check_loaded, running};
-use crate::api::warnings;
+use crate::api::{largest_subtrees, warnings};
 use crate::driver::NodeHandle;
 
 /// Limit on the subtrees that the status names.
 const SUBTREES_LISTED: usize = 100;
+
+/// What the sender of a request may see.
+#[derive(Clone, Copy)]
+struct Viewer {
+    is_admin: bool,
+    gets_subtrees: bool,
+}
+
+impl Viewer {
+    async fn of(
+        site: &SiteHandle,
+        arrival: &Arrival,
+        headers: &HeaderMap,
+    ) -> Result<Self, Refusal> {
+        let memory = site
+            .get(|site| site.peers.with_view(|view| site.peers.memory(view)))
+            .await?;
+        Ok(Self {
+            is_admin: is_administrator(site, arrival, headers)
+                .await
+                .unwrap_or(false),
+            gets_subtrees: memory.is_some_and(|it| it.is_nearly_full())
+                && may_see_paths(site, arrival, headers).await,
+        })
+    }
+}
 
 /// `GET /readyz` says whether clients can use this server.
 pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
@@ -73,13 +99,11 @@ pub(in crate::api::http) async fn show(
     headers: HeaderMap,
 ) -> Result<Json<Status>, Refusal> {
     loaded(&site).await?;
-    let is_admin = is_administrator(&site, &arrival, &headers)
-        .await
-        .unwrap_or(false);
+    let viewer = Viewer::of(&site, &arrival, &headers).await?;
     site.get(move |site| {
         Json(match site.hub.get() {
             Some(hub) => Status::Member(Box::new(
-                hub.with_view(|view| of_member(site, hub, view, is_admin)),
+                hub.with_view(|view| of_member(site, hub, view, viewer)),
             )),
             None => Status::Waiting(WaitingStatus {
                 state: state_without_node(&site.peers),
@@ -106,7 +130,7 @@ async fn loaded(site: &SiteHandle) -> Result<(), Refusal> {
     site.get(check_loaded).await?
 }
 
-fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> MemberStatus {
+fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> MemberStatus {
     let peers = view.peers();
     let members = view.configuration().members().iter().map(|member| {
         let mut shown = members::in_json(&view, member);
@@ -117,16 +141,20 @@ fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> M
         shown
     });
     MemberStatus {
-        summary: summary(site, hub, view, is_admin),
+        summary: summary(site, hub, view, viewer),
         term: view.term().0,
         members: members.collect(),
         committed: Decimal(view.commit().0),
     }
 }
 
-fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> Summary {
+fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
     let machine = view.machine();
     let (disk_nearly_full, only_deletes) = site.peers.lacks_room();
+    let mut memory = site.peers.memory(view);
+    if viewer.gets_subtrees {
+        memory.largest_subtrees = largest_subtrees::find(machine.tree(), memory.tree_bytes);
+    }
     Summary {
         state: if site.peers.is_removed() {
             ServerState::Removed
@@ -153,9 +181,13 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> Sum
         connections: hub.connections(),
         watches: view.watches().len(),
         quotas_exceeded: quotas_exceeded(machine.tree()),
-        config_writers: config_acl::writers(machine, is_admin),
+        config_writers: config_acl::writers(machine, viewer.is_admin),
         disk_nearly_full,
         only_deletes,
+        memory: Some(memory),
+        supersedes: site
+            .peers
+            .life(|life, _| life.supersedes().iter().map(ToString::to_string).collect()),
         mirror: machine.is_mirror().then(|| Mirror {
             feeding: site.peers.is_feeding(),
         }),
@@ -180,9 +212,7 @@ pub(in crate::api::http) async fn show_older(
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     loaded(&site).await?;
-    let is_admin = is_administrator(&site, &arrival, &headers)
-        .await
-        .unwrap_or(false);
+    let viewer = Viewer::of(&site, &arrival, &headers).await?;
     site.get(move |site| {
         let addresses = match arrival.is_for_administrators {
             true => site.peers.admin_addresses(),
@@ -208,7 +238,7 @@ pub(in crate::api::http) async fn show_older(
             .collect();
         match site.hub.get() {
             Some(hub) => {
-                Json(hub.with_view(|view| in_older_shape(site, hub, view, is_admin, other_members)))
+                Json(hub.with_view(|view| in_older_shape(site, hub, view, viewer, other_members)))
                     .into_response()
             }
             None => Json(legacy::WaitingStatus {
@@ -229,7 +259,7 @@ fn in_older_shape(
     site: &Site,
     hub: &NodeHandle,
     view: View<'_>,
-    is_admin: bool,
+    viewer: Viewer,
     other_members: Vec<legacy::Address>,
 ) -> legacy::Status {
     let peers = view.peers().into_iter().map(|peer| legacy::Peer {
@@ -248,7 +278,7 @@ fn in_older_shape(
         standing: standing_name(member.standing),
     });
     legacy::Status {
-        summary: summary(site, hub, view, is_admin),
+        summary: summary(site, hub, view, viewer),
         waits_for: site.peers.waits_for(),
         term: Decimal(view.term().0),
         voters: view

@@ -1,0 +1,115 @@
+//! Keeps cloned machines and their originals apart. They share all IDs and secrets, so only their
+//! addresses tell them from each other.
+
+use alloc::string::String;
+
+use super::Lifecycle;
+use super::greeting::{Greeting, Process, Refusal};
+use crate::base::id::NodeId;
+use crate::base::time::{Span, Time};
+use crate::node::View;
+
+/// A twin is forgotten after this time without a handshake. Some dial only every 3 s.
+const FORGET_AFTER: Span = Span::from_ms(10_000);
+/// A dead process's connections end sooner than this, so a longer overlap proves a twin.
+const PROVEN_AFTER: Span = Span::from_ms(8_000);
+
+/// A process that was refused because it claims to be another member.
+pub(super) struct Twin {
+    process: Option<Process>,
+    sentence: String,
+    since: Time,
+    met_at: Time,
+}
+
+impl Lifecycle {
+    /// Whether this server's settings give it another address than the configuration does.
+    pub(super) fn is_elsewhere(&self, node: View<'_>) -> Option<bool> {
+        let own = node.machine().members().settled().member(node.id())?;
+        (own.replica == node.replica()).then(|| differ(&own.address, &self.settings.address))
+    }
+
+    pub(super) fn is_at_unknown_address(&self, peer: &Greeting, node: View<'_>) -> bool {
+        let configured = node.configuration().member(peer.from).map(|it| &it.address);
+        let listed = self.settings.listed.get(&peer.from);
+        configured
+            .into_iter()
+            .chain(listed)
+            .all(|it| differ(it, &peer.address))
+    }
+
+    /// The listed address that replaces a member's configured one. A server that has moved was
+    /// given new settings, so they take precedence: the old address may be that of an original.
+    #[must_use]
+    pub fn replacement(&self, id: NodeId, configured: &str) -> Option<&String> {
+        let listed = self.settings.listed.get(&id)?;
+        (self.has_moved == Some(true) && id != self.settings.id && differ(listed, configured))
+            .then_some(listed)
+    }
+
+    /// Where to connect to a member instead of `address`. If the peer list contradicts the
+    /// configuration, it takes precedence until a greeting shows that the list is merely outdated.
+    #[must_use]
+    pub fn address_to_dial(&self, id: NodeId, address: String, node: Option<View<'_>>) -> String {
+        let member = node.and_then(|it| it.configuration().member(id));
+        let is_configured = member.is_some_and(|it| it.address == address);
+        let knows_us_here = self.reply_from(id, &address).is_some_and(|reply| {
+            reply.members.get(&self.settings.id) == Some(&self.settings.address)
+        });
+        match self.settings.listed.get(&id) {
+            Some(listed) if is_configured && !knows_us_here => listed.clone(),
+            _ => address,
+        }
+    }
+
+    pub(super) fn note_twin(&mut self, peer: &Greeting, sentence: &str) {
+        let known = self
+            .twins
+            .get(&peer.from)
+            .filter(|it| it.process == peer.process);
+        let twin = Twin {
+            process: peer.process.clone(),
+            sentence: sentence.into(),
+            since: known.map_or(self.now, |it| it.since),
+            met_at: self.now,
+        };
+        self.twins.insert(peer.from, twin);
+    }
+
+    /// A proven twin at a strange address must not take its original's place when that restarts.
+    pub(super) fn refuse_proven_twin(
+        &mut self,
+        peer: &Greeting,
+        node: View<'_>,
+    ) -> Result<(), Refusal> {
+        if self.is_at_unknown_address(peer, node)
+            && let Some(twin) = self.twins.get_mut(&peer.from)
+            && twin.process == peer.process
+            && twin.met_at > twin.since + PROVEN_AFTER
+        {
+            twin.met_at = self.now;
+            return Err(Refusal::temporary(&twin.sentence));
+        }
+        Ok(())
+    }
+
+    /// A restarted member is refused too, until its old connections have ended.
+    pub(super) fn clear_twin(&mut self, admitted: &Greeting) {
+        self.twins.retain(|_, it| it.process != admitted.process);
+    }
+
+    pub(super) fn forget_old_twins(&mut self) {
+        self.twins
+            .retain(|_, it| self.now < it.met_at + FORGET_AFTER);
+    }
+
+    #[must_use]
+    pub fn twin_alarm(&self) -> Option<String> {
+        Some(self.twins.values().next()?.sentence.clone())
+    }
+}
+
+/// An empty address is unknown, and contradicts nothing.
+fn differ(one: &str, other: &str) -> bool {
+    !one.is_empty() && !other.is_empty() && one != other
+}

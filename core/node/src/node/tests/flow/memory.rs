@@ -1,0 +1,148 @@
+//! The memory of the log and of frozen copies, and a state that has gone bad in memory.
+
+use super::large::large;
+use super::*;
+
+/// The far member has been silent for so long that it needs a snapshot.
+fn with_far_member_lost() -> Trio {
+    let mut trio = large();
+    trio.delay_ms[FAR] = None;
+    trio.tell(LEADER, NodeInput::PeerLost { peer: NodeId(3) });
+    for _ in 0..100 {
+        trio.set(10_000);
+        trio.pass(20);
+    }
+    trio
+}
+
+#[test]
+fn a_copy_is_frozen_only_for_a_member_that_answers_and_pulls() {
+    let mut trio = with_far_member_lost();
+    let holds_copy = |trio: &Trio| trio.nodes[LEADER].view().holds_frozen_copy();
+    assert!(trio.nodes[LEADER].replica.raft.offers_snapshot());
+    assert!(!holds_copy(&trio));
+    trio.delay_ms[FAR] = Some(100);
+    trio.pass(300);
+    trio.delay_ms[FAR] = None;
+    assert!(holds_copy(&trio));
+    trio.pass(21_000);
+    assert!(!holds_copy(&trio));
+    trio.delay_ms[FAR] = Some(0);
+    trio.pass(3_000);
+    assert_eq!(trio.last(FAR), trio.last(LEADER));
+}
+
+#[test]
+fn slow_snapshots_hold_writes_back_instead_of_growing_the_log() {
+    const BUDGET: u64 = 200_000;
+    for slow in [LEADER, FAR] {
+        let mut trio = Trio::new(|config| {
+            (config.lean, config.keep_bytes, config.inflight_bytes) = (true, 0, 20_000);
+        });
+        for member in 0..3 {
+            trio.tell(
+                member,
+                NodeInput::MemoryBudget {
+                    tree_bytes: BUDGET,
+                    log_bytes: BUDGET,
+                },
+            );
+        }
+        trio.save_ms[slow] = 300;
+        (0..400).for_each(|_| trio.set(5_000));
+        for _ in 0..15_000 {
+            trio.pass(1);
+            for node in &trio.nodes {
+                assert!(node.view().log_bytes() < BUDGET + 40_000, "{slow}");
+            }
+        }
+        assert_eq!((trio.replies, &trio.errors[..]), (400, &[][..]));
+        assert_eq!(trio.last(FAR), trio.last(LEADER));
+    }
+}
+
+#[test]
+fn deleting_most_of_the_tree_causes_a_snapshot() {
+    let mut trio = Trio::new(|config| {
+        (config.lean, config.compact_bytes, config.keep_bytes) = (true, 50_000, 0);
+    });
+    for request in [
+        format!("set /a {}", "x".repeat(200_000)),
+        "delete /a".into(),
+    ] {
+        trio.ask(write(&request));
+        trio.pass(100);
+        let view = trio.nodes[LEADER].view();
+        assert_eq!(view.snapshot().unwrap().last, view.last());
+    }
+}
+
+#[test]
+fn a_corrupt_state_replaces_no_file_and_stops_no_write() {
+    let mut trio = large();
+    trio.nodes[LEADER].replica.machine.tree.corrupt("/7");
+    let files = |node: &Node| (node.view().snapshot().cloned(), node.view().first_index());
+    let (before, replies) = (files(&trio.nodes[LEADER]), trio.replies);
+    trio.tell(
+        LEADER,
+        NodeInput::MemoryBudget {
+            tree_bytes: u64::MAX,
+            log_bytes: 400_000,
+        },
+    );
+    for _ in 0..100 {
+        trio.set(10_000);
+        trio.pass(20);
+    }
+    assert_eq!(files(&trio.nodes[LEADER]), before);
+    assert_eq!(trio.replies, replies + 100);
+    let mismatches = trio
+        .nodes
+        .iter()
+        .map(|it| it.view().snapshot_health().mismatch.is_some());
+    assert_eq!(Vec::from_iter(mismatches), [true, false, false]);
+}
+
+#[test]
+fn a_corrupt_snapshot_is_rejected_until_a_sound_leader_sends_one() {
+    let mut trio = with_far_member_lost();
+    trio.nodes[LEADER].replica.machine.tree.corrupt("/7");
+    trio.delay_ms[FAR] = Some(0);
+    trio.pass(1_000);
+    let rejected = |trio: &Trio| trio.nodes[FAR].view().snapshot_health().rejected;
+    assert_eq!(rejected(&trio), Some((NodeId(1), Index(trio.last(LEADER)))));
+    let wish = Admin::Transfer {
+        to: Some(NodeId(2)),
+    };
+    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    trio.pass(3_000);
+    assert_eq!(trio.last(FAR), trio.last(LEADER));
+    assert!(trio.nodes[FAR].replica.machine.is_digest_right());
+}
+
+#[test]
+fn a_copy_of_the_data_repeats_passwords_only_below_level_5() {
+    for (level, repeats) in [(4, true), (5, false)] {
+        let mut original = Alone::new();
+        original.step(vec![NodeInput::RaiseLevel { tag: 0, level }]);
+        let (_, earlier, password) = original.open();
+        let copy = original.node.clone();
+        let (_, session, first) = original.open();
+        original.node = copy;
+        original.pass(10);
+        let (_, same, second) = original.open();
+        assert_eq!((same, first == second), (session, repeats));
+
+        // Passwords survive a raised level and a snapshot.
+        original.step(vec![NodeInput::RaiseLevel { tag: 1, level: 5 }]);
+        let parts = original
+            .node
+            .replica
+            .machine
+            .parts(100)
+            .map(|(part, _)| part);
+        let machine = rebuild(LogId::default(), parts).unwrap();
+        assert!(machine.is_password(earlier, &password) && machine.is_password(session, &second));
+        assert_eq!(machine.is_password(session, &first), repeats);
+    }
+}

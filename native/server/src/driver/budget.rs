@@ -1,0 +1,58 @@
+//! How a member divides its memory (docs/design-rules.md#memory-budget).
+
+use otterkeeper_node::config::NodeConfig;
+
+use crate::os;
+
+/// The program itself, its threads and the allocator's overhead.
+const BASE_BYTES: u64 = 64 << 20;
+pub(crate) const LEAST_BYTES: u64 = 128 << 20;
+
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Budget {
+    /// Absent if the operator has turned the budget off.
+    pub(crate) bytes: Option<u64>,
+    /// Otherwise, it only causes warnings.
+    pub(crate) is_enforced: bool,
+}
+
+impl Budget {
+    /// The budget for this value of `memory-bytes`. A cluster that may have outgrown the default
+    /// before there was one must not suddenly refuse writes.
+    pub(crate) fn new(setting: Option<u64>, is_new_cluster: bool) -> Self {
+        Self {
+            bytes: setting
+                .or_else(os::memory::available)
+                .filter(|bytes| *bytes > 0),
+            is_enforced: setting.is_some() || is_new_cluster,
+        }
+    }
+
+    /// What the tree, its frozen copies, the log and the buffers may each use.
+    pub(crate) fn share(self) -> Option<u64> {
+        Some((self.bytes?.max(LEAST_BYTES) - BASE_BYTES) / 4)
+    }
+
+    pub(crate) fn enforced_share(self) -> Option<u64> {
+        self.share().filter(|_| self.is_enforced)
+    }
+
+    /// Shrinks the node's buffers and the flight recorder to fit.
+    pub(crate) fn fit(self, config: &mut NodeConfig, flight_bytes: &mut u64) {
+        let Some(share) = self.enforced_share() else {
+            return;
+        };
+        let two_requests = 2 * u64::from(config.request_bytes);
+        for (limit, most) in [
+            (flight_bytes, share / 4),
+            (&mut config.watch_history_bytes, share / 8),
+            (&mut config.explain_bytes, share / 16),
+            (&mut config.keep_bytes, share / 8),
+            (&mut config.pending_bytes, two_requests.max(share / 16)),
+            (&mut config.uncommitted_bytes, two_requests.max(share / 4)),
+            (&mut config.unapplied_bytes, two_requests.max(share / 4)),
+        ] {
+            *limit = most.min(*limit);
+        }
+    }
+}

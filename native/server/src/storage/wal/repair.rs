@@ -1,0 +1,132 @@
+//! Finds a damaged segment of a log that is in use, and frees it once a snapshot covers it.
+
+use std::io::{self, ErrorKind, Read};
+
+use otterkeeper_node::node::Records;
+
+use super::layout::{self, Place, SECTOR};
+use super::segment::{length_of, segment_name};
+use super::{Next, Wal, may_pass};
+use crate::storage::files::{Files, lacks_descriptors};
+
+/// The part of the log that a restart would need.
+#[derive(Clone, Copy, Debug)]
+pub struct Extent {
+    first: u64,
+    synced: Place,
+    salt: u64,
+    segment_bytes: u64,
+}
+
+/// A segment that cannot be read.
+#[derive(Debug)]
+pub struct DamagedSegment {
+    pub generation: u64,
+    pub sentence: String,
+}
+
+impl Extent {
+    pub fn of<F: Files>(wal: &Wal<F>) -> Self {
+        Self {
+            first: wal
+                .closed
+                .get(wal.free)
+                .map_or(wal.end.generation, |(generation, _)| *generation),
+            synced: wal.synced,
+            salt: wal.salt,
+            segment_bytes: wal.segment_bytes,
+        }
+    }
+
+    #[must_use]
+    pub const fn includes(&self, generation: u64) -> bool {
+        generation >= self.first
+    }
+
+    /// Finds the newest damaged segment; freeing it frees all older ones. The log moves on
+    /// meanwhile, so a finding counts only if a later extent includes it. `open` gets a name and
+    /// the number of bytes to read, and returns the file and its length.
+    pub fn scan<R: Read>(
+        &self,
+        mut open: impl FnMut(&str, u64) -> io::Result<(R, u64)>,
+    ) -> Option<DamagedSegment> {
+        let mut end = self.synced;
+        while self.includes(end.generation) && end.offset > 0 {
+            let name = segment_name(end.generation);
+            match open(&name, end.offset).and_then(|(file, length)| self.read(file, length, end)) {
+                Ok(previous) => end = previous,
+                Err(error) if lacks_descriptors(&error) => return None,
+                Err(error) => {
+                    return Some(DamagedSegment {
+                        generation: end.generation,
+                        sentence: format!("log/{name} cannot be read ({error})"),
+                    });
+                }
+            }
+        }
+        None
+    }
+
+    /// Reads a segment up to `end`, and returns the end of the previous one.
+    fn read(&self, mut file: impl Read, length: u64, end: Place) -> io::Result<Place> {
+        let damaged = |at| {
+            io::Error::new(
+                ErrorKind::InvalidData,
+                format!("it is damaged at byte {at}"),
+            )
+        };
+        if length < self.segment_bytes {
+            return Err(damaged(length));
+        }
+        let (mut at, mut previous, mut bytes) = (0, None, Vec::new());
+        while at < end.offset {
+            bytes.resize(SECTOR, 0);
+            file.read_exact(&mut bytes)?;
+            let claimed = layout::claimed_length(&bytes).filter(|it| at + *it as u64 <= end.offset);
+            bytes.resize(
+                claimed.ok_or_else(|| damaged(at))?.next_multiple_of(SECTOR),
+                0,
+            );
+            file.read_exact(&mut bytes[SECTOR..])?;
+            let group = layout::read_group(&bytes, self.salt, end.generation);
+            previous.get_or_insert(group.ok_or_else(|| damaged(at))?.synced);
+            at += bytes.len() as u64;
+        }
+        Ok(previous.unwrap_or_default())
+    }
+}
+
+/// Restores the files that hold no entries: the mark and the prepared segment. Returns whether the
+/// mark was damaged.
+pub(crate) fn mend_spare_files<F: Files>(wal: &mut Wal<F>) -> bool {
+    wal.collect_prepared();
+    if matches!(wal.next, Next::Ready(_))
+        && length_of(&wal.files, wal.end.generation + 1).is_ok_and(|it| it < wal.segment_bytes)
+    {
+        wal.next = Next::Absent;
+    }
+    wal.mark.mend(wal.synced)
+}
+
+/// Stops writing to a damaged segment, and frees it if the snapshot covers its entries. Otherwise,
+/// call this again after the next snapshot.
+///
+/// # Errors
+/// As for [`Wal::append`].
+pub fn abandon_segment<F: Files>(wal: &mut Wal<F>, generation: u64) -> io::Result<()> {
+    wal.damaged = wal.damaged.max(generation);
+    // Without a next segment the log would fail, so it stays where it is for as long as it can.
+    let is_stuck = matches!(&wal.next, Next::Failed(_, error) if !may_pass(error));
+    if generation == wal.end.generation && !is_stuck {
+        wal.next_segment()?;
+        wal.write_buffer()?;
+    }
+    // The node keeps older entries for slow followers, but a restart does not need them.
+    let snapshot = wal.state.snapshot.as_ref();
+    let after = snapshot.map(|meta| meta.last.index.next());
+    wal.append([Records {
+        keep_log_from: after.filter(|index| *index > wal.state.keep_from),
+        sync: true,
+        ..Records::default()
+    }])
+}

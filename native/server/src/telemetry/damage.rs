@@ -1,0 +1,134 @@
+//! Damage that a running member has found. Each finding reaches the log, the metrics and `doctor`
+//! from here.
+
+use core::time::Duration;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+/// For how long `doctor` mentions damage that has been repaired.
+const REMEMBER_FOR: Duration = Duration::from_hours(24);
+
+/// What is damaged.
+#[derive(Clone, Copy)]
+pub(crate) enum Damage {
+    Directory,
+    Identity,
+    Log,
+    Mark,
+    Snapshot,
+    Memory,
+    ReceivedSnapshot,
+    SentSnapshot,
+}
+
+struct Finding {
+    count: u64,
+    sentence: String,
+    repaired_at: Option<Instant>,
+}
+
+static FINDINGS: [Mutex<Finding>; Damage::ALL.len()] = [const {
+    Mutex::new(Finding {
+        count: 0,
+        sentence: String::new(),
+        repaired_at: None,
+    })
+}; _];
+
+impl Finding {
+    const fn is_open(&self) -> bool {
+        self.count > 0 && self.repaired_at.is_none()
+    }
+}
+
+impl Damage {
+    /// Each kind, with its label in the metrics.
+    pub(crate) const ALL: [(Self, &str); 8] = [
+        (Self::Directory, "directory"),
+        (Self::Identity, "identity"),
+        (Self::Log, "log"),
+        (Self::Mark, "mark"),
+        (Self::Snapshot, "snapshot"),
+        (Self::Memory, "memory"),
+        (Self::ReceivedSnapshot, "received_snapshot"),
+        (Self::SentSnapshot, "sent_snapshot"),
+    ];
+
+    /// What to do while the damage lasts.
+    const fn remedy(self) -> &'static str {
+        match self {
+            Self::Directory => {
+                "this member loses its data when it stops. Run `otterkeeper backup`, then replace it"
+            }
+            Self::Identity | Self::Log | Self::Mark | Self::Snapshot => {
+                "this member is replacing it from memory, so do not restart it. If this lasts, run \
+                 `otterkeeper backup`, and check the disk and its free space"
+            }
+            Self::Memory => {
+                "it may serve wrong data. Its files were kept, so restart it to load them, and test \
+                 the machine's memory"
+            }
+            Self::ReceivedSnapshot => {
+                "check the sender with `otterkeeper doctor` before you replace anything"
+            }
+            Self::SentSnapshot => "this member is verifying its own state",
+        }
+    }
+
+    fn finding(self) -> MutexGuard<'static, Finding> {
+        FINDINGS[self as usize]
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Raises the alarm, unless it is raised already.
+    pub(crate) fn found(self, sentence: &str) {
+        let mut finding = self.finding();
+        if !finding.is_open() {
+            tracing::error!("{sentence}: {}", self.remedy());
+            *finding = Finding {
+                count: finding.count + 1,
+                sentence: sentence.into(),
+                repaired_at: None,
+            };
+        }
+    }
+
+    /// Ends the alarm, if there is one.
+    pub(crate) fn repaired(self) {
+        let mut finding = self.finding();
+        if finding.is_open() {
+            tracing::info!("repaired: {}", finding.sentence);
+            finding.repaired_at = Some(Instant::now());
+        }
+    }
+
+    /// Follows a condition that is checked again and again.
+    pub(crate) fn set(self, sentence: Option<String>) {
+        match sentence {
+            Some(sentence) => self.found(&sentence),
+            None => self.repaired(),
+        }
+    }
+
+    pub(crate) fn is_open(self) -> bool {
+        self.finding().is_open()
+    }
+
+    pub(crate) fn count(self) -> u64 {
+        self.finding().count
+    }
+
+    pub(crate) fn warning(self) -> Option<String> {
+        let finding = self.finding();
+        let sentence = &finding.sentence;
+        if finding.is_open() {
+            return Some(format!("{sentence}: {}", self.remedy()));
+        }
+        let age = Duration::from_secs(finding.repaired_at?.elapsed().as_secs());
+        (age < REMEMBER_FOR).then(|| {
+            let age = humantime::format_duration(age);
+            format!("repaired {age} ago: {sentence}. If this recurs, check the hardware")
+        })
+    }
+}

@@ -1,0 +1,99 @@
+//! Runaway clients of real servers with a memory budget.
+
+use otterkeeper_client::{Client, ConnectOptions, CreateMode};
+use otterkeeper_rig::wire::{Jute, Wire, error_of};
+use otterkeeper_tests::process::{Cluster, metric, wait_until};
+
+use crate::server::lifecycle::{doctor, get};
+
+const QUOTA_EXCEEDED: i32 = -125;
+pub(crate) const SEQUENTIAL: i32 = 2;
+const EPHEMERAL_SEQUENTIAL: i32 = 3;
+
+/// Pipelines creates until a whole batch is refused. Returns the session.
+pub(crate) fn run_away(zk: &str, prefix: &str, bytes: usize, flags: i32) -> Wire {
+    let mut wire = Wire::session(zk, 40_000);
+    let create = Jute::create(prefix, &vec![b'x'; bytes], flags);
+    for _ in 0..1_000 {
+        (0..50).for_each(|xid| wire.request(xid, 1, &create.0));
+        let errors = Vec::from_iter((0..50).map(|_| error_of(&wire.frame().unwrap()).unwrap()));
+        assert!(
+            errors.iter().all(|it| [0, QUOTA_EXCEEDED].contains(it)),
+            "{errors:?}"
+        );
+        if !errors.contains(&0) {
+            return wire;
+        }
+    }
+    panic!("nothing was refused");
+}
+
+async fn connect(cluster: &Cluster) -> Client {
+    let options = ConnectOptions::new([&*cluster.member(0).http]);
+    Client::connect(options.tls(cluster.credentials().tls()))
+        .await
+        .unwrap()
+}
+
+#[tokio::test]
+async fn a_runaway_queue_is_stopped_named_and_drained() {
+    // The smallest budget limits the clients of the other members too.
+    let mut cluster = Cluster::prepare_secure(3, "");
+    cluster.add_settings(3, "memory-bytes = '128MiB'");
+    cluster.run_all();
+    let limit = || metric(&cluster.member(0).http, "tree_limit_bytes");
+    wait_until("the limit is known", limit, |it| *it == Some(16 << 20));
+    cluster.command(0, "queue put jobs first");
+    run_away(
+        &cluster.member(0).zk,
+        "/queues/jobs/entries/entry-100-",
+        100_000,
+        SEQUENTIAL,
+    );
+
+    (0..3).for_each(|number| cluster.kill(number));
+    cluster.run_all();
+    cluster.wait_all();
+    let (done, said) = cluster.try_command(2, "create /more data");
+    assert!(!done && said.contains("memory budget"), "{said}");
+    let (is_well, said) = cluster.try_command(0, "doctor");
+    assert!(
+        !is_well && said.contains("subtrees: /queues/jobs/entries ("),
+        "{said}"
+    );
+    assert!(
+        !doctor(&cluster, 0).contains("/queues"),
+        "only administrators see paths"
+    );
+    cluster.wait_for_log(2, "writes that grow it are refused");
+
+    let client = connect(&cluster).await;
+    let _lock = client.lock("/locks/new", "holder").await.unwrap();
+    while client
+        .create("/more", "data", CreateMode::Persistent)
+        .await
+        .is_err()
+    {
+        let entry = client.take("/queues/jobs", "worker").await.unwrap();
+        assert!(entry.finish().await.unwrap());
+    }
+}
+
+#[tokio::test]
+async fn locks_work_beside_a_runaway_of_ephemerals() {
+    let cluster = Cluster::start_secure(1, "memory-bytes = '128MiB'");
+    let _runaway = run_away(&cluster.member(0).zk, "/e-", 900, EPHEMERAL_SEQUENTIAL);
+    let tree = metric(&cluster.member(0).http, "tree_bytes").unwrap();
+    assert!((16 << 20..17 << 20).contains(&tree), "{tree}");
+    let client = connect(&cluster).await;
+    let _lock = client.lock("/locks/new", "holder").await.unwrap();
+}
+
+#[test]
+fn a_new_cluster_has_a_budget_unless_it_is_turned_off() {
+    for (flags, is_enforced) in [(&[][..], true), (&["--memory-bytes=0"], false)] {
+        let memory = get(&Cluster::start_with(1, flags), 0, "/api/v1/status")["memory"].take();
+        assert_eq!(memory["enforced"], is_enforced);
+        assert_eq!(memory["budget_bytes"].is_u64(), is_enforced);
+    }
+}

@@ -1,0 +1,154 @@
+//! `recover --export` on damaged directories.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use otterkeeper_core::base::rng::Rng;
+use otterkeeper_rig::wire::{Jute, Wire, error_of};
+use otterkeeper_tests::process::{Cluster, otterkeeper};
+use serde_json::Value;
+
+use super::recover::files;
+use super::scrub::{file_in, flip};
+use crate::server::lifecycle::run;
+
+/// A stopped member with /100 to /199. About the first 70 are in a snapshot of three parts.
+fn stopped() -> Cluster {
+    let mut cluster = Cluster::start_with(1, &["--compact-entries=72", "--keep-entries=0"]);
+    let (mut wire, mut rng) = (Wire::session(&cluster.member(0).zk, 40_000), Rng::new(1));
+    for number in 100..200 {
+        let data = Vec::from_iter((0..10_000).map(|_| rng.below(256) as u8));
+        wire.request(1, 1, &Jute::create(&format!("/{number}"), &data, 0).0);
+        assert_eq!(error_of(&wire.frame().unwrap()), Some(0));
+    }
+    file_in(&cluster.data(0).join("snapshots"), ".snap");
+    // This write comes after the one that puts the snapshot in force.
+    run(&cluster, 0, "set / last");
+    cluster.stop(0);
+    cluster
+}
+
+/// Whether the export is complete, what the command said, and the lines of the znodes.
+fn export(cluster: &Cluster) -> (bool, String, BTreeSet<String>) {
+    let (data, file) = (cluster.data(0), cluster.folder().join("saved.jsonl"));
+    let (before, _) = (files(&data), fs::remove_file(&file));
+    let output = otterkeeper(&[
+        "recover",
+        "--data",
+        data.to_str().unwrap(),
+        "--export",
+        file.to_str().unwrap(),
+    ]);
+    assert!(files(&data) == before, "the directory has changed");
+    let text = fs::read_to_string(file).unwrap_or_else(|_| panic!("{output:?}"));
+    let znodes = text
+        .lines()
+        .filter(|it| it.len() > 10_000)
+        .map(String::from);
+    (
+        output.status.success(),
+        String::from_utf8(output.stdout).unwrap(),
+        znodes.collect(),
+    )
+}
+
+fn wipe_sector(path: &Path, offset: u64) {
+    let file = File::options().write(true).open(path).unwrap();
+    file.write_all_at(&[0xFF; 1_024], offset).unwrap();
+}
+
+fn numbers<'a>(lines: impl Iterator<Item = &'a String>) -> Vec<u32> {
+    let path = |line| serde_json::from_str::<Value>(line).unwrap()["path"].take();
+    let all = lines.map(|line| path(line).as_str().unwrap().parse().unwrap());
+    BTreeSet::from_iter(all).into_iter().collect()
+}
+
+#[test]
+fn one_flipped_bit_loses_nothing() {
+    let cluster = stopped();
+    let (data, (_, _, all)) = (cluster.data(0), export(&cluster));
+    assert_eq!(all.len(), 100);
+    let (snapshot, log) = (
+        file_in(&data.join("snapshots"), ".snap"),
+        file_in(&data.join("log"), ".wal"),
+    );
+    // Without the start of the log, the snapshot is the only source.
+    wipe_sector(&log, 100_000);
+    for (file, offset) in [
+        (&snapshot, 7),
+        (&snapshot, 9),
+        (&snapshot, 400_000),
+        (&log, 5),
+        (&log, 950_000),
+        (&data.join("identity"), 60),
+    ] {
+        flip(file, offset);
+        let (is_complete, said, saved) = export(&cluster);
+        assert!(is_complete && saved == all, "{file:?} at {offset}: {said}");
+        assert!(said.ends_with("nothing is missing\n"), "{said}");
+        flip(file, offset);
+    }
+}
+
+#[test]
+fn lost_sectors_cost_exactly_what_the_report_says() {
+    let cluster = stopped();
+    let (data, (_, _, all), put_back) = (cluster.data(0), export(&cluster), cluster.copy(0));
+    let (snapshot, log) = (
+        file_in(&data.join("snapshots"), ".snap"),
+        file_in(&data.join("log"), ".wal"),
+    );
+    let losses = || {
+        let (is_complete, said, saved) = export(&cluster);
+        assert!(
+            saved.is_subset(&all) && is_complete == (saved == all),
+            "{said}"
+        );
+        (numbers(all.difference(&saved)), said)
+    };
+    wipe_sector(&log, 950_000);
+    let (lost, said) = losses();
+    assert!(
+        said.contains("of them are unreadable") && lost.len() < 30,
+        "{said}"
+    );
+    assert!(
+        lost[2..]
+            .iter()
+            .all(|it| said.contains(&format!("writes to /{it}\n"))),
+        "{said}"
+    );
+
+    put_back();
+    wipe_sector(&snapshot, 400_000);
+    assert!(losses().0.is_empty(), "the log still has everything");
+    wipe_sector(&log, 100_000);
+    let (lost, said) = losses();
+    assert!(
+        said.contains(&format!(": {} znodes of the snapshot", lost.len())),
+        "{said}"
+    );
+    let between = format!(
+        "between /{} and /{},",
+        lost[0] - 1,
+        lost[lost.len() - 1] + 1
+    );
+    assert!(said.contains(&between), "{said}");
+
+    // The description at the start of the file is not needed.
+    (30..40).for_each(|offset| flip(&snapshot, offset));
+    assert_eq!(losses().0, lost);
+
+    // Even without the root and the sessions, the result can be imported.
+    wipe_sector(&snapshot, 0);
+    assert!(losses().1.contains("of /, which was recreated"));
+    let new = Cluster::start(1);
+    run(
+        &new,
+        0,
+        &format!("import {}", cluster.folder().join("saved.jsonl").display()),
+    );
+    run(&new, 0, "stat /165");
+}
