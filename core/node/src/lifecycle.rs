@@ -55,7 +55,7 @@ pub use self::record::{
 };
 pub use self::recruiting::Applicant;
 use self::rivals::Rival;
-pub use self::rivals::{KEEP_ONE_CLUSTER, keep_successor};
+pub use self::rivals::{KEEP_ONE_CLUSTER, keep_successor, recovery_prevails};
 pub use self::settings::{Intent, Settings, ZooKeeperFiles};
 pub use self::status::{Phase, Remedy, Status, add_command};
 pub use self::take_over::{Held, Observation, PortState, PortTest, Survey, TakeOver, Task, Wish};

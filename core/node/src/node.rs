@@ -244,6 +244,10 @@ impl Node {
         self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
         self.apply_committed();
         self.replica.raft.is_log_full = self.snapshots.is_log_full(&self.replica);
+        if self.snapshots.take_stall(&self.replica) {
+            // This fails on a follower and on a leader without a successor, which can only wait.
+            let _ = self.replica.raft.transfer(now, None, &mut effects);
+        }
         self.lead();
         self.members
             .step(&mut self.replica, &self.snapshots, &mut effects);

@@ -105,7 +105,14 @@ impl Lifecycle {
             return Err(Refusal::temporary(sentence));
         }
         let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
-        if self.settings.authenticates_peers && !has_served && !may_be_clone {
+        if may_be_clone {
+            // It may also have moved or joined since the copy was made, so voting is not safe.
+            self.stop(format!(
+                "{} claims to be member {}, but its address is unknown here. If it is a clone, \
+                 stop it and start this server again with its data. Otherwise, {sentence}",
+                peer.address, peer.from
+            ));
+        } else if self.settings.authenticates_peers && !has_served {
             self.amend(Output::Store, |own| own.forgotten = Some(commit));
             self.emit(Output::Tell(NodeInput::OldCopy));
             self.announce();

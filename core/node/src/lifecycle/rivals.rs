@@ -28,6 +28,14 @@ pub fn keep_successor(new: impl Display, old: impl Display) -> String {
     )
 }
 
+/// Whether a recovered cluster takes precedence over its original. One that has never served does
+/// not outrank an original that still does.
+#[doc(hidden)]
+#[must_use]
+pub const fn recovery_prevails(has_served: bool, original_serves: bool) -> bool {
+    has_served || !original_serves
+}
+
 /// A rival is forgotten after this time without a handshake. One of 0.1.2 dials every 3 s.
 const FORGET_AFTER: Span = Span::from_ms(4_000);
 /// A cluster that has served for this long may be the one that is wanted, so it no longer yields.
@@ -98,12 +106,12 @@ impl Lifecycle {
                 && peer.listed.contains(&id)
                 && (self.settings.listed.get(&peer.from) == Some(&peer.address)
                     || self.replies().any(|it| it.replica == peer.replica));
-            // A recovery that has never served does not outrank an original that still does.
             let has_leader = node.is_some_and(|it| it.leader().is_some());
             let succession = if own.supersedes.contains(&cluster) {
-                (!self.is_provisional() || !peer.serves).then_some([own.cluster.id, cluster])
+                recovery_prevails(!self.is_provisional(), peer.serves)
+                    .then_some([own.cluster.id, cluster])
             } else if peer.supersedes.contains(&own.cluster.id) {
-                (has_served || !has_leader).then_some([cluster, own.cluster.id])
+                recovery_prevails(has_served, has_leader).then_some([cluster, own.cluster.id])
             } else {
                 None
             };

@@ -63,6 +63,8 @@ pub(super) struct Snapshots {
     wanted_at: Time,
     /// The memory for the log, and as much again for frozen copies.
     pub(super) budget: u64,
+    /// When the log last had room, or the disk last reported a part.
+    progressed_at: Time,
     pub(super) must_rewrite: bool,
     /// After a mismatch, no snapshot is taken before this time.
     retry_at: Time,
@@ -197,6 +199,7 @@ impl Snapshots {
             bytes,
             wanted_at: Time(0),
             budget: u64::MAX,
+            progressed_at: Time(0),
             must_rewrite: false,
             retry_at: Time(0),
             health: SnapshotHealth::default(),
@@ -335,6 +338,7 @@ impl Snapshots {
     /// The disk has reported all parts up to `id`.
     pub(super) fn saved(&mut self, id: SaveId, replica: &mut Replica, effects: &mut Vec<Effect>) {
         self.saved = self.saved.max(id.min(self.issued));
+        self.progressed_at = replica.now;
         let saved = self.saved;
         if let Some(taken) = self
             .taking

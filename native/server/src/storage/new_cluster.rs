@@ -1,7 +1,6 @@
 //! The data directory of a new cluster of one member that has its data from the start: from a backup, or from another
 //! system.
 
-use std::io;
 use std::path::Path;
 
 use anyhow::Context;
@@ -12,6 +11,7 @@ use otterkeeper_node::members::{Member, MemberRole};
 use otterkeeper_node::node::{Inheritance, Records, SavePart};
 use otterkeeper_node::raft::message::{SnapshotMeta, Vote};
 use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::wire::snapshot;
 
 use super::files::{Dir, Patience};
 use super::identity::{self, DataDir, Identity};
@@ -119,7 +119,14 @@ pub(crate) fn fill(
 }
 
 /// Saves the first snapshot of a new cluster.
-fn save(state: &Machine, meta: &SnapshotMeta, snapshots: &mut Snapshots<Dir>) -> io::Result<()> {
+fn save(
+    state: &Machine,
+    meta: &SnapshotMeta,
+    snapshots: &mut Snapshots<Dir>,
+) -> anyhow::Result<()> {
+    // In a recovery, it replaces what may be the only sound files.
+    snapshot::check(state.parts(PART_BYTES).map(|(bytes, _)| bytes))
+        .context("the data in memory is corrupt, so it was not saved: try another machine")?;
     for (number, (bytes, last)) in (0..).zip(state.parts(PART_BYTES)) {
         let meta = meta.clone();
         snapshots.save(&SavePart {

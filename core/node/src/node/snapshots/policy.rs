@@ -55,6 +55,11 @@ fn log_memory(replica: &Replica) -> u64 {
     raft.log_bytes() + PER_ENTRY * (raft.last().index.0 + 1 - raft.first_index().0)
 }
 
+/// The most log that is kept for an absent member. More would save little over a snapshot.
+fn absence_bytes(replica: &Replica) -> u64 {
+    replica.machine.tree.record_bytes() / 4 * 3
+}
+
 impl Snapshots {
     /// Whether the log has grown, or the tree has shrunk, enough since the snapshot at `covered`.
     pub(super) fn is_due(&self, covered: Index, replica: &Replica) -> bool {
@@ -76,6 +81,13 @@ impl Snapshots {
         let mut entries = end.0 + 1 - raft.first_index().0;
         let mut bytes = raft.log_bytes() - raft.log_bytes_after(end);
         if is_large(replica) {
+            // What is kept for an absent member must not come on top of the usual log.
+            let applied = replica.applied.index;
+            let in_use = self.catching_up_after(replica).unwrap_or(applied);
+            let unused = raft.log_bytes() - raft.log_bytes_after(in_use.min(applied));
+            if unused > absence_bytes(replica).max(least.saturating_mul(2)) {
+                return true;
+            }
             // Each member has its own period, so that a majority is rarely busy with snapshots.
             let members = raft.configuration().members();
             let rank = members.iter().filter(|it| it.id < config.id).count() as u64;
@@ -109,6 +121,17 @@ impl Snapshots {
             && (self.taking.is_some() || replica.raft.is_cutting())
     }
 
+    /// Whether the log is full and the disk has stopped saving the snapshot. Reports that once per
+    /// `NodeConfig::stall_limit_max`.
+    pub(in crate::node) fn take_stall(&mut self, replica: &Replica) -> bool {
+        let is_full = replica.raft.is_log_full;
+        if is_full && replica.now < self.progressed_at + replica.config.stall_limit_max() {
+            return false;
+        }
+        self.progressed_at = replica.now;
+        is_full
+    }
+
     /// Under overwrites, each frozen copy can come to need as much memory as the tree.
     pub(super) fn has_room_for_two_copies(&self, replica: &Replica) -> bool {
         replica.machine.tree.counted_bytes() < self.budget / 2
@@ -116,25 +139,34 @@ impl Snapshots {
 
     /// The entry after which the log is kept for peers that are behind.
     pub(super) fn needed_after(&self, replica: &Replica) -> Option<Index> {
-        let (raft, config) = (&replica.raft, &replica.config);
-        let snapshot = if config.lean {
+        let mut needed = self.catching_up_after(replica);
+        if is_large(replica) {
+            let limit = absence_bytes(replica).min(self.affordable_bytes(replica));
+            let absent = replica.raft.awaited_after(ABSENCE, limit);
+            needed = needed.into_iter().chain(absent).min();
+        }
+        needed.filter(|_| !replica.config.has(Flaw::SnapshotPartPerRoundTrip))
+    }
+
+    /// Like [`Self::needed_after`], but only for the peers that answer.
+    fn catching_up_after(&self, replica: &Replica) -> Option<Index> {
+        let snapshot = if replica.config.lean {
             replica.machine.tree.record_bytes()
         } else {
             self.bytes
         };
+        let logs = replica.config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
+        let limit = logs.max(snapshot).min(self.affordable_bytes(replica));
+        replica.raft.catching_up_after(limit)
+    }
+
+    /// How many encoded bytes of log the budget can spare for peers.
+    fn affordable_bytes(&self, replica: &Replica) -> u64 {
         let (memory, share) = (log_memory(replica), self.budget / 4 * 3);
-        let mut affordable = u64::MAX;
         if memory > share {
-            // Raft counts encoded bytes.
-            affordable = raft.log_bytes() * (share * 1_000 / memory) / 1_000;
+            replica.raft.log_bytes() * (share * 1_000 / memory) / 1_000
+        } else {
+            u64::MAX
         }
-        let limit = config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
-        let mut needed = raft.catching_up_after(limit.max(snapshot).min(affordable));
-        if is_large(replica) {
-            // A longer log would save little over the snapshot, and add to the peak memory.
-            let absent = raft.awaited_after(ABSENCE, affordable.min(snapshot / 4 * 3));
-            needed = needed.into_iter().chain(absent).min();
-        }
-        needed.filter(|_| !config.has(Flaw::SnapshotPartPerRoundTrip))
     }
 }

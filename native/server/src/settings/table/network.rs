@@ -18,8 +18,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NUMBER",
         default: Preset::Required,
         purpose: "ID of this member, unique within the cluster.",
-        caution: "A data directory belongs to one ID; the server refuses to start with a \
-                  different one.",
+        caution: "Once a data directory has joined a cluster, the server refuses to start with a \
+                  different ID.",
         value: Value::Number(&(0..=NodeId::MAX_SERVER_ID), |server, id| {
             server.node.id = NodeId::of_server(id)
         }),

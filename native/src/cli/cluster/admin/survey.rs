@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use otterkeeper_api::ErrorReply;
 use otterkeeper_api::legacy::Status;
 use otterkeeper_api::names::Role;
-use otterkeeper_node::lifecycle::keep_successor;
+use otterkeeper_node::lifecycle::{keep_successor, recovery_prevails};
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use otterkeeper_server::peer::KEEP_ONE_CLUSTER;
 use serde::Deserialize;
@@ -205,18 +205,17 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
     })
 }
 
-/// The advice if `recover` has made one of the clusters from another. A recovery that has never
-/// served does not outrank an original that still does.
+/// The advice if `recover` has made one of the clusters from another.
 fn succession(answers: &Answers) -> Option<String> {
     statuses(answers).find_map(|(_, new)| {
         new.summary.supersedes.iter().find_map(|id| {
             let old =
                 || statuses(answers).filter(|(_, it)| it.summary.cluster.as_ref() == Some(id));
-            let is_needless =
-                is_in(new, "provisional") && old().any(|(_, it)| it.summary.leader.is_some());
+            let old_serves = old().any(|(_, it)| it.summary.leader.is_some());
+            let prevails = recovery_prevails(!is_in(new, "provisional"), old_serves);
             let servers = Vec::from_iter(old().map(|(server, _)| server.as_str())).join(", ");
             let advice = keep_successor(new.summary.cluster.as_ref()?, id);
-            (!servers.is_empty() && !is_needless)
+            (!servers.is_empty() && prevails)
                 .then(|| format!("{advice}. The servers to stop: {servers}"))
         })
     })

@@ -62,6 +62,42 @@ fn slow_snapshots_hold_writes_back_instead_of_growing_the_log() {
 }
 
 #[test]
+fn a_leader_whose_snapshot_hangs_hands_over_once_its_log_is_full() {
+    let mut trio = Trio::new(|config| (config.lean, config.keep_bytes) = (true, 0));
+    let budget = NodeInput::MemoryBudget {
+        tree_bytes: u64::MAX,
+        log_bytes: 200_000,
+    };
+    trio.tell(LEADER, budget);
+    trio.save_ms[LEADER] = 3_600_000;
+    for _ in 0..100 {
+        trio.set(5_000);
+        trio.pass(10);
+    }
+    assert!(trio.replies < 50, "{}", trio.replies);
+    trio.pass(8_000);
+    assert_eq!((trio.replies, &trio.errors[..]), (100, &[][..]));
+}
+
+#[test]
+fn a_dead_member_does_not_let_the_log_outgrow_the_tree() {
+    // It dies at different times between two snapshots.
+    for dies_at in [0, 5, 10] {
+        let mut trio = large();
+        for write in 0..100 {
+            if write == dies_at {
+                trio.delay_ms[FAR] = None;
+                trio.tell(LEADER, NodeInput::PeerLost { peer: NodeId(3) });
+            }
+            trio.set(10_000);
+            trio.pass(100);
+            let bytes = trio.nodes[LEADER].view().log_bytes();
+            assert!(bytes < 260_000, "{dies_at} {write} {bytes}");
+        }
+    }
+}
+
+#[test]
 fn deleting_most_of_the_tree_causes_a_snapshot() {
     let mut trio = Trio::new(|config| {
         (config.lean, config.compact_bytes, config.keep_bytes) = (true, 50_000, 0);
