@@ -7,6 +7,7 @@
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use postcard::ser_flavors::Size;
 
 use super::codec::{append, body};
 use super::{format, put};
@@ -21,9 +22,14 @@ use crate::service::znode_write::ZnodeWrite;
 const WRITE: u8 = 3;
 const OP: u8 = 0;
 
-/// Bytes that encoded commands share, and how few of them are too few to begin another one.
+/// The smallest buffer that encoded commands share.
 const SHARED_BYTES: usize = 8 << 10;
-const LITTLE_ROOM: usize = 256;
+/// A new buffer fits this many commands like its first, so that little is left over at its end.
+const SHARED_BY: usize = 8;
+/// A larger command gets a buffer of its own.
+const LARGE_BYTES: usize = 64 << 10;
+/// The most that the version, the kind and three varints need.
+const HEADER_BYTES: usize = 32;
 
 /// Reads a command that writes one znode. `None` for all others, and for bytes that are no command. The identities are
 /// found, but not checked.
@@ -88,8 +94,17 @@ pub(crate) fn encode_write(
     request: &WriteRequest,
     room: &mut BytesMut,
 ) -> Bytes {
-    if room.capacity() < LITTLE_ROOM {
-        *room = BytesMut::with_capacity(SHARED_BYTES);
+    // A buffer that had to grow would double, and the log would hold twice what the budget counts.
+    let request_bytes = postcard::serialize_with_flavor(request, Size::default()).unwrap_or(0);
+    let bytes = HEADER_BYTES + ids.len() + request_bytes;
+    let room = if bytes > LARGE_BYTES {
+        &mut BytesMut::with_capacity(bytes)
+    } else {
+        room
+    };
+    if room.capacity() < bytes {
+        let shared = (SHARED_BY * bytes).next_power_of_two();
+        *room = BytesMut::with_capacity(shared.max(SHARED_BYTES));
     }
     put([u64::from(format::COMMAND.version), WRITE.into()], room);
     put([session.0, epoch.0, number], room);
@@ -163,6 +178,28 @@ mod tests {
                 data: bytes(data),
                 version,
             },
+        }
+    }
+
+    #[test]
+    fn commands_of_any_size_leave_little_memory_unused() {
+        for size in [10, 1_000, 5_000, 10_000, 33_000, 100_000] {
+            let request = WriteRequest::Op(Op::SetData {
+                path: "/a".into(),
+                data: Some(vec![0; size].into()),
+                version: -1,
+            });
+            let (mut room, mut used, mut abandoned) = (BytesMut::new(), 0, 0);
+            for number in 0..500 {
+                let (start, free) = (room.as_ptr(), room.capacity());
+                let id = (SessionId(1), Index(1), number);
+                let command = encode_write(id, &[0], &request, &mut room);
+                used += command.len();
+                if command.as_ptr() != start {
+                    abandoned += free;
+                }
+            }
+            assert!(abandoned <= used / 8, "{size}: {abandoned} of {used}");
         }
     }
 
