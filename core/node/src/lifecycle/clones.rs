@@ -52,12 +52,14 @@ impl Lifecycle {
     #[must_use]
     pub fn address_to_dial(&self, id: NodeId, address: String, node: Option<View<'_>>) -> String {
         let member = node.and_then(|it| it.configuration().member(id));
-        let is_configured = member.is_some_and(|it| it.address == address);
+        // Any other address is from a peer's newer configuration, which may also name originals.
+        let may_be_clone = self.has_moved != Some(false);
+        let is_in_doubt = member.is_some_and(|it| it.address == address || may_be_clone);
         let knows_us_here = self.reply_from(id, &address).is_some_and(|reply| {
             reply.members.get(&self.settings.id) == Some(&self.settings.address)
         });
         match self.settings.listed.get(&id) {
-            Some(listed) if is_configured && !knows_us_here => listed.clone(),
+            Some(listed) if is_in_doubt && !knows_us_here => listed.clone(),
             _ => address,
         }
     }

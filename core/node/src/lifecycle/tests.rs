@@ -164,6 +164,23 @@ fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
 }
 
 #[test]
+fn a_possible_clone_prefers_its_peer_list_to_an_address_from_a_greeting() {
+    let config = NodeConfig::new(NodeId(1), vec![NodeId(1), NodeId(2)]);
+    let node = Node::new(config, Boot::default(), [7; 32], Time(0)).unwrap();
+    let mut life = after(&[], 1, None);
+    life.settings.listed.insert(NodeId(2), "listed:1".into());
+    for (has_moved, expected) in [
+        (None, "listed:1"),
+        (Some(true), "listed:1"),
+        (Some(false), "heard:1"),
+    ] {
+        life.has_moved = has_moved;
+        let dialled = life.address_to_dial(NodeId(2), "heard:1".into(), Some(node.view()));
+        assert_eq!(dialled, expected);
+    }
+}
+
+#[test]
 fn both_sides_of_a_recovery_advise_keeping_the_recovered_cluster() {
     let recovered = after_change(&[member_of(OLDER)], 100, |life| {
         life.amend(Output::Store, |own| own.supersedes = vec![OLDER]);
