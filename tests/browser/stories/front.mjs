@@ -162,6 +162,8 @@ export function front({ open, home, browser }) {
           await until(covered, (all) => all.length === 0, `a free place for menu ${id} of ${nodes}, ${scene}`);
           await inSight(page, ["menu-kill", "menu-campaign"]);
           await press(page, "Escape");
+          // A 30 ms timer returns the focus, and must not take it from the next otter. Timers fire in order.
+          await page.evaluate(() => new Promise((done) => { setTimeout(done, 30); }));
         }
       };
       await fromHeader(page, "more");
