@@ -71,7 +71,7 @@ pub(super) struct Snapshots {
     pub(super) health: SnapshotHealth,
 }
 
-/// What a member has found by verifying snapshots against their digests.
+/// What a member has found while saving and verifying snapshots.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct SnapshotHealth {
     /// How many sound snapshots it has saved.
@@ -82,6 +82,8 @@ pub struct SnapshotHealth {
     pub rejections: u64,
     /// The sender and the index of the last of them.
     pub rejected: Option<(NodeId, Index)>,
+    /// How often a snapshot has made no progress for too long while the log was full.
+    pub stalls: u64,
 }
 
 /// How much of the leader's snapshot and log a member has.

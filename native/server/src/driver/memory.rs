@@ -1,4 +1,4 @@
-//! The memory of a server that has become calm. Under load the log grows to half the size of the
+//! The memory of a server that has become calm. Under load the log grows to about half the
 //! tree, and freed memory is kept for the next entries. Once writes are rare, a snapshot replaces
 //! that log, and the system gets the memory back.
 

@@ -28,7 +28,7 @@ impl Peer {
 
 impl Peers {
     pub(crate) async fn watch_soundness(self, hub: NodeHandle) {
-        let mut reported = 0;
+        let (mut reported, mut stalls) = (0, 0);
         loop {
             sleep(CHECK_EVERY).await;
             let (health, applied) = hub.with_view(|view| (snapshot_health(view), view.applied()));
@@ -37,6 +37,13 @@ impl Peers {
                 .rejected
                 .filter(|(_, index)| *index > applied || health.rejections > reported);
             reported = health.rejections;
+            if health.stalls > stalls {
+                stalls = health.stalls;
+                tracing::warn!(
+                    "the log has filled its share of memory-bytes and the snapshot is stuck, so \
+                     this member takes no writes and gives up any leadership: check its disk"
+                );
+            }
             Damage::Memory.set(health.mismatch.map(|index| {
                 format!("this member's data in memory does not match its digest at entry {index}")
             }));

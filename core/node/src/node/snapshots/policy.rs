@@ -108,7 +108,11 @@ impl Snapshots {
             return false;
         }
         // Lessons and recorded runs rely on the paper's rule, which looks at the last snapshot.
-        let proportion = if config.lean { tree / 2 } else { self.bytes };
+        let proportion = if config.lean {
+            tree / 5 * 2
+        } else {
+            self.bytes
+        };
         bytes > least.max(proportion)
             || entries > config.compact_entries.max(2 * config.keep_entries)
     }
@@ -129,6 +133,7 @@ impl Snapshots {
             return false;
         }
         self.progressed_at = replica.now;
+        self.health.stalls += u64::from(is_full);
         is_full
     }
 

@@ -56,7 +56,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "BYTES",
         default: Preset::Is("33554432"),
         purpose: "Log size in bytes that triggers a snapshot, provided that the log is also \
-                  larger than both half the tree and twice --keep-bytes. When writes \
+                  larger than both 40 % of the tree and twice --keep-bytes. When writes \
                   are infrequent, a quarter of this size can trigger one.",
         caution: "Low values keep the disk busy with snapshots; high values use more memory and \
                   slow down startup.",

@@ -77,6 +77,8 @@ fn a_leader_whose_snapshot_hangs_hands_over_once_its_log_is_full() {
     assert!(trio.replies < 50, "{}", trio.replies);
     trio.pass(8_000);
     assert_eq!((trio.replies, &trio.errors[..]), (100, &[][..]));
+    let stalls = |place: usize| trio.nodes[place].view().snapshot_health().stalls;
+    assert_eq!((stalls(LEADER), stalls(FAR)), (1, 0));
 }
 
 #[test]
