@@ -32,6 +32,7 @@ use crate::request::{Password, Request, WatchEvent};
 
 mod calls;
 mod config;
+mod data_loss;
 mod io;
 mod search;
 #[cfg(test)]
@@ -39,6 +40,7 @@ mod tests;
 mod watches;
 
 pub use self::config::ClientConfig;
+use self::data_loss::DataLoss;
 pub use self::io::{Event, Input, Outcome, Output};
 use self::watches::{Key, Watches};
 
@@ -141,6 +143,7 @@ pub struct Client {
     watches: Watches,
     /// Whether persistent watches carry over into the next session.
     pub(crate) keeps_watches: bool,
+    pub(crate) data_loss: DataLoss,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
     /// A planted flaw: the client sends more writes than its session keeps replies.
@@ -192,6 +195,7 @@ impl Client {
             last_number: 0,
             watches: Watches::default(),
             keeps_watches: false,
+            data_loss: DataLoss::default(),
             proofs: Vec::new(),
             has_no_window: false,
             suspends_late: false,

@@ -18,19 +18,22 @@
 
 pub mod barrier;
 pub mod counter;
+pub(crate) mod dispatcher;
 pub mod election;
 mod ensure;
 pub mod fence;
 pub mod group;
+pub(crate) mod leader;
 pub mod lock;
 mod parents;
 pub mod queue;
-mod requests;
+pub(crate) mod requests;
 mod runner;
 pub mod service;
 mod set;
 pub mod settings;
 mod steps;
+pub(crate) mod subtree;
 
 #[doc(hidden)]
 pub use self::parents::Parents;

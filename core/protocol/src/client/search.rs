@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::watches::{Key, Watches};
 use super::{Client, Event, Output, Purpose, State};
-use crate::base::id::SessionId;
+use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{CloseReason, Connect, Reply, Request, Response};
 
@@ -85,7 +85,7 @@ impl Client {
         let (link, server) = (self.link, self.server);
         self.tell(Event::Connecting { server }, out);
         out.push(Output::Open { link, server });
-        let connect = Connect {
+        let mut connect = Connect {
             session: self.session,
             password: self.password,
             timeout_ms: self.config.timeout_ms,
@@ -93,6 +93,12 @@ impl Client {
             read_only: self.config.read_only,
             replaces: None,
         };
+        self.data_loss.is_probing = self.should_probe(now);
+        if self.data_loss.is_probing {
+            self.data_loss.behind.clear();
+            (connect.session, connect.password) = (SessionId(0), [0; 16]);
+            (connect.last_zxid, connect.read_only) = (Index(0), false);
+        }
         self.send(now, Request::Connect(connect), Purpose::Attach, out);
     }
 
@@ -106,6 +112,7 @@ impl Client {
     pub(super) fn lost(&mut self, now: Time, reason: Option<CloseReason>, out: &mut Vec<Output>) {
         (self.rearming, self.in_parts) = (0, false);
         self.put_back_pending(out);
+        self.data_loss.note_refusal(self.server, reason);
         let doublings = self.attempts.min(16);
         let longest = Span(self.config.pause.0 << doublings).min(self.config.pause_max);
         let pause = Span::from_ms(self.rng.between(1, longest.as_ms().max(1)));
@@ -118,6 +125,10 @@ impl Client {
     }
 
     pub(super) fn attached(&mut self, now: Time, asked: Time, reply: Reply, out: &mut Vec<Output>) {
+        if self.data_loss.is_probing {
+            return self.probed(now, &reply, out);
+        }
+        self.data_loss.behind.clear();
         match reply.result {
             Ok(Response::Connected {
                 session,

@@ -1,6 +1,7 @@
 //! The client with a driver of plain values: the requests that it sends, its reaction to replies, and the one outcome of
 //! each call.
 
+mod data_loss;
 mod window;
 
 use alloc::format;

@@ -8,9 +8,13 @@ use super::steps::Out;
 use crate::client::Outcome;
 use crate::request::{CreateMode, Error};
 
-/// Creates a persistent znode and its missing parents, from the top down.
+/// Creates a znode and its missing parents, from the top down.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Ensure(Parents);
+pub(super) struct Ensure {
+    parents: Parents,
+    /// The mode of the znode itself.
+    mode: CreateMode,
+}
 
 /// The progress after an outcome.
 pub(super) enum Ensured {
@@ -25,26 +29,37 @@ pub(super) enum Ensured {
 impl Ensure {
     /// Starts with the next outcome. The caller has sent another request, which must be answered first.
     pub(super) fn new(path: &str) -> Self {
-        Self(Parents::before(path))
+        Self {
+            parents: Parents::before(path),
+            mode: CreateMode::Persistent,
+        }
     }
 
     /// Starts at once.
     pub(super) fn begin<T>(path: &str, out: &mut Out<T>) -> Self {
-        let ensure = Self(Parents::new(path));
+        Self::begin_as(path, CreateMode::Persistent, out)
+    }
+
+    pub(super) fn begin_as<T>(path: &str, mode: CreateMode, out: &mut Out<T>) -> Self {
+        let parents = Parents::new(path);
+        let ensure = Self { parents, mode };
         ensure.make(out);
         ensure
     }
 
     fn make<T>(&self, out: &mut Out<T>) {
-        let path = self.0.path();
-        let (data, mode) = (Bytes::new(), CreateMode::Persistent);
-        out.ask(create(path.into(), data, mode));
+        let mode = if self.parents.is_last() {
+            self.mode
+        } else {
+            CreateMode::Persistent
+        };
+        out.ask(create(self.parents.path().into(), Bytes::new(), mode));
     }
 
     pub(super) fn answered<T>(mut self, outcome: &Outcome, out: &mut Out<T>) -> Ensured {
         let progress = match answer(outcome) {
-            Answer::Yes(_) => self.0.advance(None),
-            Answer::No(error) => self.0.advance(Some(error)),
+            Answer::Yes(_) => self.parents.advance(None),
+            Answer::No(error) => self.parents.advance(Some(error)),
             Answer::Unknown => Ok(false),
             Answer::Not => return Ensured::Stopped,
         };

@@ -125,6 +125,10 @@ pub struct Lock {
     prefix: String,
     session: SessionId,
     wanted: bool,
+    /// Whether the contender queues up behind others.
+    waits: bool,
+    /// How the path is created if it is missing.
+    path_mode: CreateMode,
     state: State,
 }
 
@@ -140,8 +144,22 @@ impl Lock {
             prefix: format!("{unique:032x}{}", kind.mark()),
             session: SessionId(0),
             wanted: false,
+            waits: true,
+            path_mode: CreateMode::Persistent,
             state: State::Idle,
         }
+    }
+
+    /// Sets whether a missing path is created as a container, which the servers delete once the
+    /// lock is unused. kazoo's locks cannot share such a path, because they expect it to stay.
+    #[must_use]
+    pub const fn temporary(mut self, is_temporary: bool) -> Self {
+        self.path_mode = if is_temporary {
+            CreateMode::Container
+        } else {
+            CreateMode::Persistent
+        };
+        self
     }
 
     /// The path of the lock.
@@ -167,10 +185,16 @@ impl Lock {
 
     /// Starts acquiring the lock. Emits [`LockEvent::Acquired`] on success.
     pub fn acquire(&mut self, out: &mut Out<LockEvent>) {
-        self.wanted = true;
+        (self.wanted, self.waits) = (true, true);
         if self.state == State::Idle {
             self.create(out);
         }
+    }
+
+    /// Like [`Lock::acquire`], but emits [`LockEvent::Released`] if another contender comes first.
+    pub fn try_acquire(&mut self, out: &mut Out<LockEvent>) {
+        self.acquire(out);
+        self.waits = false;
     }
 
     /// Releases the lock, or cancels the attempt to acquire it. Emits [`LockEvent::Released`] unless the recipe is
@@ -264,9 +288,14 @@ impl Lock {
             }
         });
         match nearest {
+            Some(_) if !self.waits => {
+                self.wanted = false;
+                self.delete(place.name, out);
+            }
             Some((_, name)) => {
                 let path = join(&self.path, name);
-                out.ask(read(ReadKind::Exists, path.clone(), true));
+                // Unlike `Exists`, this leaves no watch if the predecessor is already gone.
+                out.ask(read(ReadKind::Data, path.clone(), true));
                 self.state = State::Looking(place, path);
             }
             None => {
@@ -328,10 +357,12 @@ impl Steps for Lock {
                 self.list(Place { name, token }, out);
             }
             (State::Creating, Answer::No(Error::NoNode)) => {
-                self.state = State::Ensuring(Ensure::begin(&self.path, out));
+                self.state = State::Ensuring(Ensure::begin_as(&self.path, self.path_mode, out));
             }
             (State::Ensuring(ensure), _) => match ensure.answered(outcome, out) {
                 Ensured::Going(ensure) => self.state = State::Ensuring(ensure),
+                // A container is deleted only after it has had a child.
+                Ensured::Done if self.path_mode == CreateMode::Container => self.create(out),
                 Ensured::Done => self.without_place(out),
                 Ensured::Failed(error) => self.end(LockEvent::Failed(error), out),
                 Ensured::Stopped => {}
@@ -360,7 +391,7 @@ impl Steps for Lock {
             (State::Listing(place), Answer::Yes(Response::Children { names, .. })) => {
                 self.listed(place, names, out);
             }
-            (State::Looking(place, path), Answer::Yes(Response::Stat(_))) => {
+            (State::Looking(place, path), Answer::Yes(_)) => {
                 if self.wanted {
                     self.state = State::Waiting(place, path);
                 } else {
@@ -418,6 +449,14 @@ impl Steps for Lock {
             self.end(LockEvent::Lost, out);
         }
     }
+}
+
+/// The contender with the lowest sequence number.
+pub(super) fn first_contender(names: &[String]) -> Option<&String> {
+    let marks = Kind::Exclusive.yields_to();
+    let numbered = names.iter().filter_map(|it| Some((number(it, marks)?, it)));
+    let first = numbered.reduce(|a, b| if precedes(a.0, b.0) { a } else { b });
+    first.map(|(_, name)| name)
 }
 
 /// The sequence number of a contender whose name has one of these marks.

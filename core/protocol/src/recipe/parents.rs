@@ -44,7 +44,7 @@ impl Parents {
     /// # Errors
     /// If a missing znode cannot be created.
     pub fn advance(&mut self, error: Option<Error>) -> Result<bool, Error> {
-        let is_last = self.made >= self.path.len();
+        let is_last = self.is_last();
         let was_refused = mem::take(&mut self.was_refused);
         match error {
             None | Some(Error::NodeExists) if is_last => return Ok(true),
@@ -58,6 +58,10 @@ impl Parents {
         }
         self.descend();
         Ok(false)
+    }
+
+    pub(super) fn is_last(&self) -> bool {
+        self.made >= self.path.len()
     }
 
     fn descend(&mut self) {

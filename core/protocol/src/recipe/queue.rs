@@ -8,8 +8,8 @@
 //! A put whose outcome is unknown is reported, and never sent again: the layout has no room for an
 //! ID by which the producer could find its entry. A claim's data does identify its consumer.
 //!
-//! As in kazoo, waiting consumers watch both lists, so each new entry wakes all of them. The queue is not designed for
-//! hundreds of waiting consumers.
+//! Like kazoo's, a [`Consumer`] lists the whole queue for each entry. For many workers or a long
+//! backlog, use a client's `take`, whose calls share one listing.
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::format;
@@ -21,7 +21,7 @@ use core::mem;
 use bytes::Bytes;
 
 use super::ensure::{Ensure, Ensured};
-use super::requests::{Answer, answer, create, delete, join, read};
+use super::requests::{Answer, answer, create, delete, first_failure, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
@@ -458,11 +458,11 @@ impl Consumer {
             }
             (Taking::Reading(claim), Answer::Unknown) => self.claimed(claim, out),
             (Taking::Finishing(claim), Answer::Yes(Response::Multi(results))) => {
-                if results.iter().all(Result::is_ok) {
-                    self.end(ConsumerEvent::Finished, out);
-                } else {
+                match first_failure(results) {
+                    None => self.end(ConsumerEvent::Finished, out),
                     // Another client has deleted the entry or the claim.
-                    self.verify(claim, Some(ConsumerEvent::Lost), out);
+                    Some((_, Error::NoNode)) => self.verify(claim, Some(ConsumerEvent::Lost), out),
+                    Some((_, error)) => self.verify(claim, Some(ConsumerEvent::Failed(error)), out),
                 }
             }
             (Taking::Finishing(claim) | Taking::Checking(claim), Answer::Unknown) => {

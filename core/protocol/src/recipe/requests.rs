@@ -56,3 +56,13 @@ pub(super) fn answer(outcome: &Outcome) -> Answer<'_> {
         Outcome::Unsent => Answer::Not,
     }
 }
+
+/// The position and the error of the operation that made a transaction fail.
+#[must_use]
+pub fn first_failure(results: &[Result<Response, Error>]) -> Option<(usize, Error)> {
+    let mut results = results.iter().enumerate();
+    results.find_map(|(index, result)| match *result {
+        Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
+        Err(error) => Some((index, error)),
+    })
+}

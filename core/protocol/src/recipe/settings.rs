@@ -21,13 +21,14 @@ use core::mem;
 use bytes::Bytes;
 
 use super::ensure::{Ensure, Ensured};
-use super::requests::{Answer, answer, join};
+use super::requests::{Answer, answer, first_failure, join};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{
     CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchEvent, WatchMode,
 };
+use crate::service::path;
 
 #[allow(deprecated)]
 pub use crate::compat::settings::Shown;
@@ -35,7 +36,7 @@ pub use crate::compat::settings::Shown;
 /// A consistent snapshot of all settings under one root.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Settings {
-    /// The number of updates so far.
+    /// The number of updates so far. Direct edits of a key's znode do not count.
     pub version: i32,
     /// The zxid of the last update.
     pub zxid: Index,
@@ -151,6 +152,7 @@ pub struct Reader {
     look: Look,
     said: Option<Settings>,
     is_stale: bool,
+    last_change: Index,
     state: Reading,
 }
 
@@ -162,6 +164,7 @@ impl Reader {
             look: Look::new(path),
             said: None,
             is_stale: false,
+            last_change: Index(0),
             state: Reading::Idle,
         }
     }
@@ -183,7 +186,7 @@ impl Reader {
     fn watch(&mut self, out: &mut Out<SettingsEvent>) {
         out.ask(Request::AddWatch {
             path: self.look.path.clone(),
-            mode: WatchMode::Persistent,
+            mode: WatchMode::Recursive,
             since: None,
         });
         self.state = Reading::Watching;
@@ -270,7 +273,11 @@ impl Steps for Reader {
     }
 
     fn fired(&mut self, event: &WatchEvent, out: &mut Out<SettingsEvent>) {
-        if event.path == self.look.path {
+        let root = &self.look.path;
+        // An update has an event for each key, and the read after the first one covers them all.
+        let is_covered = event.zxid != Index(0) && event.zxid == self.last_change;
+        if (event.path == *root || path::parent(&event.path) == root) && !is_covered {
+            self.last_change = event.zxid;
             self.changed(out);
         }
     }
@@ -315,7 +322,8 @@ pub enum Written {
     /// The update may or may not have been applied: the reply was lost, and other clients have updated the settings
     /// since.
     Unknown,
-    /// The server returned an error. Nothing was changed.
+    /// The server returned an error, or the root holds other data (`BadArguments`). Nothing was
+    /// changed.
     Failed(Error),
 }
 
@@ -340,6 +348,7 @@ pub struct Writer {
     look: Look,
     unique: u128,
     updates: VecDeque<Update>,
+    pub(crate) found_foreign_data: bool,
     state: Writing,
 }
 
@@ -352,6 +361,7 @@ impl Writer {
             look: Look::new(path),
             unique,
             updates: VecDeque::new(),
+            found_foreign_data: false,
             state: Writing::Idle,
         }
     }
@@ -394,6 +404,12 @@ impl Writer {
             // The update was made, although the reply was lost.
             let version = settings.version;
             return self.end(Written::Done { version }, out);
+        }
+        let mark = &settings.mark;
+        self.found_foreign_data =
+            !matches!(mark.len(), 0 | 32) || !mark.iter().all(u8::is_ascii_hexdigit);
+        if self.found_foreign_data {
+            return self.end(Written::Failed(Error::BadArguments), out);
         }
         if update
             .version
@@ -440,9 +456,7 @@ impl Writer {
 
     /// Handles the reply to an update of version `before`.
     fn set(&mut self, before: i32, results: &[Result<Response, Error>], out: &mut Out<Written>) {
-        let is_reason = |error: &Error| !matches!(error, Error::Ok | Error::RuntimeInconsistency);
-        let errors = results.iter().filter_map(|result| result.as_ref().err());
-        match errors.copied().find(is_reason) {
+        match first_failure(results).map(|(_, error)| error) {
             None => {
                 let version = before.wrapping_add(1);
                 self.end(Written::Done { version }, out);

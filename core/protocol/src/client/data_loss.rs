@@ -1,0 +1,49 @@
+//! Notices a cluster that has lost data which the client has seen, for example because it restarted
+//! empty. Its servers would refuse the client forever, for the same reason as lagging ones do.
+//!
+//! To tell the two apart, the client opens a throwaway session. That is a write, so its zxid is
+//! higher than all that the cluster knows.
+
+use alloc::vec::Vec;
+
+use super::{Client, Output};
+use crate::base::time::Time;
+use crate::request::{CloseReason, Reply, Response};
+
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct DataLoss {
+    pub(crate) is_checked: bool,
+    pub(crate) is_proved: bool,
+    /// Whether the current connection asks for a throwaway session.
+    pub(super) is_probing: bool,
+    /// The servers that have said that they are behind, since the last session or probe.
+    pub(super) behind: Vec<u32>,
+}
+
+impl DataLoss {
+    pub(super) fn note_refusal(&mut self, server: u32, reason: Option<CloseReason>) {
+        self.behind.retain(|it| *it != server);
+        if self.is_checked && !self.is_probing && reason == Some(CloseReason::Behind) {
+            self.behind.push(server);
+        }
+    }
+}
+
+impl Client {
+    /// A probe must not delay a session that is still certain. It also takes a majority, so that
+    /// one server of another cluster cannot stop the client.
+    pub(super) fn should_probe(&self, now: Time) -> bool {
+        let behind = &self.data_loss.behind;
+        now >= self.certain_until()
+            && behind.len() > self.order.len() / 2
+            && behind.contains(&self.server)
+    }
+
+    pub(super) fn probed(&mut self, now: Time, reply: &Reply, out: &mut Vec<Output>) {
+        self.hang_up(now, out);
+        if matches!(reply.result, Ok(Response::Connected { .. })) && reply.zxid < self.last_zxid {
+            self.data_loss.is_proved = true;
+            self.closed(out);
+        }
+    }
+}

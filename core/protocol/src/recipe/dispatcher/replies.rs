@@ -1,0 +1,208 @@
+//! What each reply means for a dispatcher's workers.
+
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::mem;
+
+use super::listing::Listing;
+use super::{Dispatcher, Events, JobEvent, Step, Verdict, Worker};
+use crate::client::Outcome;
+use crate::recipe::ensure::{Ensure, Ensured};
+use crate::recipe::requests::{Answer, answer, first_failure, join};
+use crate::request::{Error, Response};
+
+type Found = Result<Response, Error>;
+
+impl Dispatcher {
+    pub(super) fn handle_reply(&mut self, outcome: &Outcome, out: &mut Events) {
+        match (mem::replace(&mut self.step, Step::Ready), answer(outcome)) {
+            (_, Answer::Not) => self.step = Step::Stopped,
+            (Step::Ensuring(ensure, path, ids), _) => match ensure.answered(outcome, out) {
+                Ensured::Going(ensure) => self.step = Step::Ensuring(ensure, path, ids),
+                Ensured::Failed(error) => self.fail(&ids, error, path, out),
+                Ensured::Done | Ensured::Stopped => {}
+            },
+            (Step::Watching, Answer::Yes(_)) => (self.is_watching, self.listing) = (true, None),
+            (Step::Watching, Answer::No(error)) => {
+                let ids = self.select(usize::MAX, |it| it.verdict.is_none());
+                self.fail(&ids, error, self.path.clone(), out);
+            }
+            (Step::ListingClaims, Answer::Yes(Response::Children { names, .. })) => {
+                self.listing = Some(Listing::new(names));
+            }
+            (Step::ListingEntries, Answer::Yes(Response::Page { znodes, more, .. })) => {
+                if let Some(listing) = &mut self.listing {
+                    listing.add_page(znodes.iter().map(|it| it.name.clone()), *more);
+                }
+            }
+            (Step::ListingClaims, Answer::No(error)) => {
+                self.create_or_fail(self.waiting(), error, self.taken.clone(), out);
+            }
+            (Step::ListingEntries, Answer::No(error)) => {
+                self.create_or_fail(self.waiting(), error, self.entries.clone(), out);
+            }
+            (Step::Claiming(ids), Answer::Yes(Response::Multi(results))) => {
+                if let Some((index, error)) = first_failure(results) {
+                    self.claim_failed(&ids, index, error, out);
+                }
+            }
+            (Step::Claiming(ids), Answer::No(error)) => {
+                ids.iter().for_each(|id| self.unclaim(*id, out));
+                self.batch_refused(ids, error, self.taken.clone(), out);
+            }
+            (Step::Verifying(ids), Answer::Yes(Response::Multi(results))) => {
+                for (id, pair) in ids.into_iter().zip(results.chunks_exact(2)) {
+                    self.verified(id, &pair[0], &pair[1], out);
+                }
+            }
+            (Step::Verifying(ids), Answer::No(error)) => {
+                self.batch_refused(ids, error, self.entries.clone(), out);
+            }
+            (Step::Releasing(owners), answer) => self.released(&owners, answer, out),
+            // The outcome is unknown. Reads are sent again, and claims are verified anyway.
+            _ => {}
+        }
+    }
+
+    fn waiting(&self) -> Vec<u64> {
+        self.select(usize::MAX, |it| it.entry.is_none())
+    }
+
+    /// Retries one by one, so that a limit on size or memory fails only the workers beyond it.
+    fn batch_refused(&mut self, ids: Vec<u64>, error: Error, parent: String, out: &mut Events) {
+        if ids.len() > 1 {
+            self.singles = ids.len();
+        } else {
+            self.create_or_fail(ids, error, parent, out);
+        }
+    }
+
+    fn create_or_fail(&mut self, ids: Vec<u64>, error: Error, parent: String, out: &mut Events) {
+        if error == Error::NoNode {
+            self.step = Step::Ensuring(Ensure::begin(&parent, out), parent, ids);
+        } else {
+            self.fail(&ids, error, parent, out);
+        }
+    }
+
+    fn fail(&mut self, ids: &[u64], error: Error, path: String, out: &mut Events) {
+        for id in ids {
+            self.abandon(*id, JobEvent::Failed(error, path.clone()), out);
+        }
+    }
+
+    /// Reports a failure, after one attempt to give the worker's claim back.
+    fn abandon(&mut self, id: u64, failure: JobEvent, out: &mut Events) {
+        match self.workers.get_mut(&id) {
+            Some(worker) if worker.entry.is_some() && worker.failure.is_none() => {
+                (worker.verdict, worker.failure) = (Some(Verdict::GiveBack), Some(failure));
+            }
+            _ => self.end(id, failure, out),
+        }
+    }
+
+    /// Lets a worker wait again, unless it has left meanwhile.
+    fn unclaim(&mut self, id: u64, out: &mut Events) {
+        match self.workers.get_mut(&id) {
+            Some(worker) if worker.verdict.is_none() => worker.entry = None,
+            _ => self.end(id, JobEvent::Done, out),
+        }
+    }
+
+    /// Each worker has two operations: a check of the entry, and the creation of the claim.
+    fn claim_failed(&mut self, ids: &[u64], index: usize, error: Error, out: &mut Events) {
+        let Some(&id) = ids.get(index / 2) else {
+            return;
+        };
+        let is_check = index.is_multiple_of(2);
+        let name = self.workers[&id].entry.clone().unwrap_or_default();
+        ids.iter().for_each(|id| self.unclaim(*id, out));
+        match (error, is_check) {
+            // Another client was faster. Its events come before this reply, so a listing that
+            // does not know yet may be wrong.
+            (Error::NoNode, true) | (Error::NodeExists, false) => {
+                self.listing.take_if(|it| it.is_free(&name));
+            }
+            (_, true) => self.batch_refused(ids.into(), error, join(&self.entries, &name), out),
+            (_, false) => self.batch_refused(ids.into(), error, self.taken.clone(), out),
+        }
+    }
+
+    fn verified(&mut self, id: u64, claim: &Found, entry: &Found, out: &mut Events) {
+        let Some(worker) = self.workers.get_mut(&id) else {
+            return;
+        };
+        let name = worker.entry.clone().unwrap_or_default();
+        let token = match claim {
+            Ok(Response::Data { data, stat })
+                if stat.ephemeral_owner == self.session && data.as_ref() == Some(&worker.label) =>
+            {
+                stat.czxid
+            }
+            Err(error) if *error != Error::NoNode => {
+                return self.end(id, JobEvent::Failed(*error, join(&self.taken, &name)), out);
+            }
+            _ if worker.value.is_none() => return self.unclaim(id, out),
+            _ if has_succeeded(worker, entry) => return self.end(id, JobEvent::Done, out),
+            _ => return self.end(id, JobEvent::Lost, out),
+        };
+        (worker.is_verified, worker.is_in_doubt) = (true, false);
+        if worker.value.is_some() || worker.verdict.is_some() {
+            return;
+        }
+        match entry {
+            Ok(Response::Data { data, .. }) => {
+                let value = data.clone().unwrap_or_default();
+                worker.value = Some(value.clone());
+                out.tell((id, JobEvent::Taken { name, value, token }));
+            }
+            Ok(_) | Err(Error::NoNode) => {
+                // Someone has just deleted the entry. The worker waits for another one.
+                worker.entry = None;
+                self.orphans.push(name);
+            }
+            Err(error) => self.fail(&[id], *error, join(&self.entries, &name), out),
+        }
+    }
+
+    fn released(&mut self, owners: &[(u64, String)], answer: Answer<'_>, out: &mut Events) {
+        let mut ids: Vec<u64> = owners.iter().map(|(id, _)| *id).collect();
+        ids.dedup();
+        match answer {
+            Answer::Yes(Response::Multi(results)) => {
+                let Some((index, error)) = first_failure(results) else {
+                    return ids.iter().for_each(|id| self.end(*id, JobEvent::Done, out));
+                };
+                let Some((id, parent)) = owners.get(index).cloned() else {
+                    return;
+                };
+                match error {
+                    Error::NoNode if parent == self.taken => self.end(id, JobEvent::Lost, out),
+                    Error::NoNode if parent == self.entries => {
+                        self.abandon(id, JobEvent::Lost, out);
+                    }
+                    _ => self.create_or_fail(vec![id], error, parent, out),
+                }
+            }
+            Answer::No(error) => {
+                // Only the last operation can be a creation, whose parent may be missing.
+                let (_, parent) = owners.last().cloned().unwrap_or_default();
+                self.batch_refused(ids, error, parent, out);
+            }
+            _ => {
+                for id in ids {
+                    if let Some(worker) = self.workers.get_mut(&id) {
+                        (worker.is_verified, worker.is_in_doubt) = (false, true);
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Whether a worker whose claim is gone has got what it asked for.
+fn has_succeeded(worker: &Worker, entry: &Found) -> bool {
+    worker.verdict == Some(Verdict::GiveBack)
+        || (worker.is_in_doubt && *entry == Err(Error::NoNode))
+}
