@@ -81,6 +81,9 @@ impl Link {
     }
 }
 
+/// The library zeroes this much before each read, and its default is 128 KiB.
+const READ_BYTES: usize = 8 << 10;
+
 type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
 
 /// Carries frames in both directions until the connection ends.
@@ -146,6 +149,7 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
     let open = async {
         let stream = dial(server, tls).await?;
         let limits = WebSocketConfig::default()
+            .read_buffer_size(READ_BYTES)
             .max_message_size(Some(REPLY_BYTES))
             .max_frame_size(Some(REPLY_BYTES));
         // Servers of earlier versions ignore the query.

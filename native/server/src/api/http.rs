@@ -241,6 +241,7 @@ async fn client(
     match checked.await.flatten() {
         Err(refusal) => (refusal.code, format!("{}\n", refusal.message)).into_response(),
         Ok(limit) => upgrade
+            .read_buffer_size(websocket::READ_BYTES)
             .max_message_size(limit)
             .max_frame_size(limit)
             .on_upgrade(async move |socket| {

@@ -49,6 +49,8 @@ use crate::security::access_table::Access;
 use crate::security::login::schemes::SETTLED;
 use crate::telemetry::incidents::{Incident, client_is_ahead, note};
 
+/// The library zeroes this much before each read, and its default is 128 KiB.
+pub(crate) const READ_BYTES: usize = 8 << 10;
 /// Limit on the frames that are read before replies are written.
 const FRAMES_PER_READ: usize = 64;
 
