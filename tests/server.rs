@@ -17,6 +17,7 @@ mod monitoring;
 mod packages;
 mod promises;
 mod protocol;
+mod recipes;
 mod rust_client;
 mod shipped;
 mod slow_members;

@@ -268,3 +268,20 @@ fn settings_change_as_a_whole() {
         (Some(0), "version 3\ngreeting=two words\nlimit=".into())
     );
 }
+
+#[test]
+fn a_failing_entry_is_set_aside() {
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let queue = |args: &[&str]| run(server, 2, &[&["queue"], args].concat());
+    let name = queue(&["put", "--quiet", "jobs", "bad"]).1;
+    queue(&["put", "jobs", "good"]);
+    let take =
+        |command: &[&str]| queue(&[&["take", "--set-aside", "jobs", "--"], command].concat());
+    // A command that cannot start says nothing about the entry.
+    assert_eq!(take(&["/no/such/program"]).0, Some(127));
+    let failed = take(&["sh", "-c", "echo $OTTERKEEPER_ENTRY; exit 3"]);
+    assert_eq!((failed.0, failed.1), (Some(3), name));
+    assert_eq!(queue(&["take", "jobs"]).1, "good");
+    assert_eq!(queue(&["take", "jobs/failed"]).1, "bad");
+}

@@ -8,7 +8,7 @@ use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::process::{Cluster, Request, feed, wait_until_async};
 use tokio::time::timeout;
 
-fn run(test: impl Future<Output = ()>) {
+pub(super) fn run(test: impl Future<Output = ()>) {
     let runtime = tokio::runtime::LocalRuntime::new().unwrap();
     runtime.block_on(async { timeout(Duration::from_secs(60), test).await.unwrap() });
 }
@@ -27,7 +27,7 @@ fn entry(name: &str, perms: u32) -> Acl {
     }
 }
 
-async fn wait_for_children(client: &Client, path: &str, count: usize) -> Vec<String> {
+pub(super) async fn wait_for_children(client: &Client, path: &str, count: usize) -> Vec<String> {
     wait_until_async(
         path,
         async || client.get_children(path).await.unwrap(),

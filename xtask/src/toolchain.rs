@@ -19,6 +19,8 @@ pub(crate) const BARE: &str = "wasm32v1-none";
 
 /// The target of a Mac. The server is checked for it, not built: a linker for it needs Apple's files.
 pub(crate) const MAC: &str = "aarch64-apple-darwin";
+/// The client is also checked for this target.
+pub(crate) const WINDOWS: &str = "x86_64-pc-windows-gnu";
 
 /// Debian's packages, and the paths of their programs.
 const DEBIAN: [&str; 4] = ["rustc-web", "cargo-web", "rust-web-src", "lld-19"];

@@ -8,8 +8,10 @@ use otterkeeper_protocol::base::id::{Index, SessionId};
 use otterkeeper_protocol::client::{ClientConfig, Event, Outcome};
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{
-    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchMode,
+    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchKind,
+    WatchMode,
 };
+use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -42,12 +44,14 @@ fn why_silent(request: &Request) -> &'static str {
 #[derive(Clone, Debug)]
 pub struct Client {
     /// Orders for the task. The channel has no limit of its own: each order belongs to a future or a guard of the
-    /// program, and the task takes orders without waiting and refuses calls beyond `ClientConfig::calls`.
+    /// program, and the task takes orders without waiting and refuses calls beyond its limit.
     orders: mpsc::UnboundedSender<Order>,
     attachment: Arc<Mutex<Attachment>>,
     servers: Arc<[String]>,
     /// Time that a request has for its reply, over all connections on which it is sent.
     request_timeout: Duration,
+    /// Where the session's background tasks run.
+    pub(crate) runtime: Handle,
 }
 
 impl Client {
@@ -77,6 +81,7 @@ impl Client {
             })),
             servers: Arc::clone(&servers),
             request_timeout: options.request_timeout,
+            runtime: Handle::current(),
         };
         // At most one result for each attempt to connect, and only until the session is open.
         let (trials, tried) = mpsc::unbounded_channel();
@@ -84,6 +89,8 @@ impl Client {
             shuffle: options.shuffle,
             timeout_ms: options.timeout_ms,
             read_only: options.read_only,
+            // The task limits plain calls. A recipe whose call is refused would stall.
+            calls: u32::MAX,
             ..ClientConfig::new(u32::try_from(servers.len()).unwrap_or(u32::MAX))
         };
         let attachment = Arc::clone(&client.attachment);
@@ -130,6 +137,16 @@ impl Client {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The error that says why the client is closed.
+    pub(crate) fn closed(&self) -> ClientError {
+        self.attachment().failure.map_or(CLOSED, ClientError::Lost)
+    }
+
+    pub(crate) fn bad_arguments(&self, path: &str, cause: &str) -> ClientError {
+        self.attachment().refusal = Some((Error::BadArguments, cause.into()));
+        ClientError::Refused(Error::BadArguments, path.into())
+    }
+
     pub(crate) fn default_acl(&self) -> Vec<Acl> {
         match &self.attachment().protection {
             Protection::Fixed(acl) => acl.clone(),
@@ -164,8 +181,22 @@ impl Client {
     /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends first, or if the
     /// client is closed.
     pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
-        if matches!(request, Request::Auth { .. }) {
-            self.attachment().protection.authenticate();
+        match &request {
+            Request::Auth { .. } => self.attachment().protection.authenticate(),
+            Request::AddWatch {
+                path,
+                mode: WatchMode::Recursive,
+                ..
+            } => {
+                self.attachment().queues.watched.insert(path.clone());
+            }
+            Request::RemoveWatches {
+                path,
+                kind: WatchKind::Recursive | WatchKind::Any,
+            } => {
+                self.attachment().queues.watched.remove(path);
+            }
+            _ => {}
         }
         let limit = Instant::now() + self.request_timeout;
         let reads = matches!(
@@ -175,11 +206,12 @@ impl Client {
         loop {
             let (sender, outcome) = oneshot::channel();
             let order = Order::Call(request.clone(), Asker::Call(sender));
-            self.orders.send(order).map_err(|_| CLOSED)?;
+            self.orders.send(order).map_err(|_| self.closed())?;
             match timeout_at(limit, outcome).await {
                 Err(_) => return Err(ClientError::Unanswered(why_silent(&request))),
-                Ok(Err(_)) => return Err(CLOSED),
+                Ok(Err(_)) => return Err(self.closed()),
                 Ok(Ok(Outcome::Answered(reply))) => return Ok(reply),
+                Ok(Ok(_)) if self.attachment().failure.is_some() => return Err(self.closed()),
                 Ok(Ok(Outcome::Unsent)) => return Err(ClientError::Expired),
                 Ok(Ok(Outcome::Unknown)) if reads => {}
                 Ok(Ok(Outcome::Unknown)) => {

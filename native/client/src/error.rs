@@ -100,6 +100,14 @@ pub(crate) const UNEXPECTED: ClientError =
     ClientError::Lost("the server sent a reply that this client cannot read");
 
 impl ClientError {
+    pub(crate) fn of_recipe(error: Error, path: String) -> Self {
+        if error == Error::OutcomeUnknown {
+            Self::Unanswered("the session has ended")
+        } else {
+            Self::Refused(error, path)
+        }
+    }
+
     /// Returns the category of this error.
     #[must_use]
     pub fn kind(&self) -> ErrorKind<'_> {

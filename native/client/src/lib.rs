@@ -19,6 +19,15 @@
 //! # }
 //! ```
 //!
+//! | For | Start with |
+//! |---|---|
+//! | locks | [`Client::lock`], [`Client::try_lock`], [`LockGuard::transaction`] |
+//! | elections | [`Client::elect`], [`Client::leader`], [`Client::watch_leader`] |
+//! | queues | [`Client::enqueue`], [`Client::take`], [`Client::shutdown`] |
+//! | groups | [`Client::join`], [`Client::members`] |
+//! | settings | [`Client::settings`], [`Client::update_settings`] |
+//! | subtrees | [`Client::ensure_path`], [`Client::delete_tree`] |
+//!
 //! Settings are updated atomically, so a reader never sees a partial update. Service discovery maps a path to the
 //! current addresses of a service's instances.
 //!
@@ -65,6 +74,7 @@ mod events;
 pub mod internal;
 mod link;
 mod lock;
+mod observers;
 mod options;
 mod platform;
 mod queue;
@@ -72,6 +82,7 @@ mod reexports;
 mod running;
 mod service;
 mod settings;
+mod subtree;
 mod task;
 mod transaction;
 
@@ -97,7 +108,8 @@ pub use self::dial::resolver::{connect_tcp, resolve};
 pub use self::error::{CLOSED, ConnectError, culprit, explain, why};
 pub use self::error::{ClientError, ErrorKind};
 pub use self::events::{Events, SessionEvent};
-pub use self::lock::LockGuard;
+pub use self::lock::{LockGuard, LockOptions};
+pub use self::observers::{GroupWatch, Leader, LeaderWatch};
 pub use self::options::ConnectOptions;
 #[doc(hidden)]
 pub use self::platform::steady_time;

@@ -3,10 +3,12 @@
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::Index;
 use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
+use otterkeeper_protocol::recipe::{Out, Recipe};
 
 use crate::client::Client;
-use crate::error::{CLOSED, ClientError};
+use crate::error::{ClientError, UNEXPECTED};
 use crate::running::{Running, unique};
+use crate::transaction::Transaction;
 
 /// A held lock, which is released when the guard is dropped.
 ///
@@ -17,8 +19,46 @@ use crate::running::{Running, unique};
 pub struct LockGuard {
     lock: Running<Lock>,
     path: String,
+    znode: String,
     token: Index,
     is_suspended: bool,
+}
+
+/// How [`Client::lock_with`] and [`Client::try_lock`] acquire a lock.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct LockOptions {
+    name: Bytes,
+    kind: Kind,
+    is_temporary: bool,
+}
+
+impl LockOptions {
+    /// Options for an exclusive lock. `name` identifies the holder to operators.
+    pub fn new(name: &str) -> Self {
+        Self {
+            name: Bytes::copy_from_slice(name.as_bytes()),
+            kind: Kind::Exclusive,
+            is_temporary: false,
+        }
+    }
+
+    /// Sets whether other shared holders can have the lock at the same time.
+    pub const fn shared(mut self, is_shared: bool) -> Self {
+        self.kind = if is_shared {
+            Kind::Read
+        } else {
+            Kind::Exclusive
+        };
+        self
+    }
+
+    /// Sets whether the servers delete the lock's path once it is unused, if this call creates it.
+    /// Use it for a lock per order or user, but not for one that is shared with kazoo.
+    pub const fn temporary(mut self, is_temporary: bool) -> Self {
+        self.is_temporary = is_temporary;
+        self
+    }
 }
 
 impl Client {
@@ -45,7 +85,7 @@ impl Client {
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
     pub async fn lock(&self, path: &str, name: &str) -> Result<LockGuard, ClientError> {
-        self.acquire(path, name, Kind::Exclusive).await
+        self.lock_with(path, LockOptions::new(name)).await
     }
 
     /// Like [`Client::lock`], but acquires a shared lock, which other readers can hold at the same time.
@@ -53,7 +93,8 @@ impl Client {
     /// # Errors
     /// See [`Client::lock`].
     pub async fn read_lock(&self, path: &str, name: &str) -> Result<LockGuard, ClientError> {
-        self.acquire(path, name, Kind::Read).await
+        self.lock_with(path, LockOptions::new(name).shared(true))
+            .await
     }
 
     /// Stands for election, and waits until this client leads. Dropping the guard resigns, and
@@ -65,31 +106,84 @@ impl Client {
         self.lock(path, name).await
     }
 
-    async fn acquire(&self, path: &str, name: &str, kind: Kind) -> Result<LockGuard, ClientError> {
-        let name = Bytes::copy_from_slice(name.as_bytes());
-        let mut lock = self.start(Lock::new(path, kind, unique(), name));
-        lock.send(Lock::acquire);
+    /// Like [`Client::lock`], with options.
+    ///
+    /// # Errors
+    /// See [`Client::lock`].
+    pub async fn lock_with(
+        &self,
+        path: &str,
+        options: LockOptions,
+    ) -> Result<LockGuard, ClientError> {
+        let guard = self.acquire(path, options, Lock::acquire).await?;
+        guard.ok_or(UNEXPECTED)
+    }
+
+    /// Acquires a lock without waiting. Returns `None` if another contender comes first.
+    ///
+    /// ```no_run
+    /// # use otterkeeper_client::{Client, ClientError, LockOptions};
+    /// # async fn example(client: Client) -> Result<(), ClientError> {
+    /// let options = LockOptions::new("billing").temporary(true);
+    /// if let Some(lock) = client.try_lock("/locks/order-17", options).await? {
+    ///     lock.transaction().set("/orders/17", "paid", None).commit().await?;
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// See [`Client::lock`].
+    pub async fn try_lock(
+        &self,
+        path: &str,
+        options: LockOptions,
+    ) -> Result<Option<LockGuard>, ClientError> {
+        self.acquire(path, options, Lock::try_acquire).await
+    }
+
+    async fn acquire(
+        &self,
+        path: &str,
+        options: LockOptions,
+        command: fn(&mut Lock, &mut Out<LockEvent>),
+    ) -> Result<Option<LockGuard>, ClientError> {
+        let lock = Lock::new(path, options.kind, unique(), options.name);
+        let mut lock = self.start(lock.temporary(options.is_temporary));
+        lock.send(command);
         loop {
-            match lock.next_event().await {
-                Some(LockEvent::Acquired { token }) => {
-                    return Ok(LockGuard {
+            match lock.next().await? {
+                LockEvent::Acquired { token } => {
+                    return Ok(Some(LockGuard {
+                        znode: lock.recipe().held_znode().ok_or(UNEXPECTED)?,
                         lock,
                         path: path.into(),
                         token,
                         is_suspended: false,
-                    });
+                    }));
                 }
-                Some(LockEvent::Failed(error)) => {
-                    return Err(ClientError::Refused(error, path.into()));
-                }
-                Some(_) => {}
-                None => return Err(CLOSED),
+                LockEvent::Released => return Ok(None),
+                LockEvent::Failed(error) => return Err(ClientError::Refused(error, path.into())),
+                _ => {}
             }
         }
     }
 }
 
 impl LockGuard {
+    /// Starts a transaction that is applied only if this guard still holds the lock.
+    ///
+    /// Its first operation is a check of [`LockGuard::znode`], which otherwise fails with `NoNode`.
+    pub fn transaction(&self) -> Transaction<'_> {
+        self.lock.client.transaction().check(&self.znode, None)
+    }
+
+    /// Returns the path of the holder's znode, which exists for as long as it holds the lock.
+    #[must_use]
+    pub fn znode(&self) -> &str {
+        &self.znode
+    }
+
     /// Returns the fencing token.
     ///
     /// Each later holder gets a higher token. A resource can therefore fence off former holders by rejecting any token
@@ -138,7 +232,7 @@ impl LockGuard {
                     return Err(ClientError::Refused(error, self.path.clone()));
                 }
                 Some(_) => {}
-                None => return Err(CLOSED),
+                None => return Err(self.lock.client.closed()),
             }
         }
     }

@@ -6,6 +6,7 @@ use otterkeeper_protocol::request::Error;
 use tokio::sync::mpsc;
 
 use crate::client::Client;
+use crate::error::ClientError;
 use crate::task::{Asker, Order, created_ephemeral, discard, seed};
 
 /// A recipe running on a session. It makes progress only while [`Running::next_event`] is being awaited.
@@ -16,7 +17,7 @@ use crate::task::{Asker, Order, created_ephemeral, discard, seed};
 #[derive(Debug)]
 pub struct Running<R: Recipe> {
     runner: Runner<R>,
-    client: Client,
+    pub(crate) client: Client,
     /// Receives the outcomes of the recipe's requests, so that they are in order with the session's events.
     sender: mpsc::UnboundedSender<Event>,
     /// The queue has no limit, because a recipe must see every event. It grows while the recipe is not awaited.
@@ -28,68 +29,8 @@ pub struct Running<R: Recipe> {
 impl Client {
     /// Starts a recipe on this session. The recipe is idle until the first [`Running::send`].
     ///
-    /// Leader election:
-    ///
-    /// ```no_run
-    /// use otterkeeper_client::recipe::election::{Election, ElectionEvent};
-    /// use otterkeeper_client::{Client, unique};
-    ///
-    /// # async fn example(client: Client) {
-    /// let mut election = client.start(Election::new("/elections/scheduler", unique(), "me".into()));
-    /// election.send(Election::stand);
-    /// while let Some(event) = election.next_event().await {
-    ///     match event {
-    ///         ElectionEvent::Elected { token } => println!("elected leader, with token {token}"),
-    ///         ElectionEvent::Suspended => println!("leadership may be lost"),
-    ///         ElectionEvent::Resumed => println!("still the leader"),
-    ///         ElectionEvent::Deposed => election.send(Election::stand),
-    ///         ElectionEvent::Withdrawn | ElectionEvent::Failed(_) => break,
-    ///     }
-    /// }
-    /// # }
-    /// ```
-    ///
-    /// A queue. If a consumer fails before finishing an entry, another consumer receives it:
-    ///
-    /// ```no_run
-    /// use otterkeeper_client::Client;
-    /// use otterkeeper_client::recipe::queue::{Consumer, ConsumerEvent, Producer};
-    ///
-    /// # async fn example(client: Client) {
-    /// let mut producer = client.start(Producer::new("/queues/jobs"));
-    /// producer.send(|producer, out| producer.put(100, "resize 17".into(), out));
-    /// println!("{:?}", producer.next_event().await);
-    ///
-    /// let mut consumer = client.start(Consumer::new("/queues/jobs", "worker 1"));
-    /// consumer.send(Consumer::take);
-    /// if let Some(ConsumerEvent::Taken { value, .. }) = consumer.next_event().await {
-    ///     println!("working on {value:?}");
-    ///     consumer.send(Consumer::finish);
-    /// }
-    /// println!("{:?}", consumer.next_event().await);
-    /// # }
-    /// ```
-    ///
-    /// Group membership. A member is removed when it leaves or its session ends:
-    ///
-    /// ```no_run
-    /// use otterkeeper_client::recipe::group::{GroupEvent, GroupWatcher, Member};
-    /// use otterkeeper_client::{Client, unique};
-    ///
-    /// # async fn example(client: Client) {
-    /// let mut member = client.start(Member::new("/groups/workers", unique(), "10.0.0.7".into()));
-    /// member.send(Member::join);
-    /// println!("{:?}", member.next_event().await);
-    ///
-    /// let mut group = client.start(GroupWatcher::new("/groups/workers"));
-    /// group.send(GroupWatcher::call);
-    /// while let Some(GroupEvent::Present(members)) = group.next_event().await {
-    ///     println!("{} members", members.len());
-    /// }
-    /// # }
-    /// ```
-    ///
-    /// A shared counter:
+    /// Locks, elections, queues, groups and settings have [their own methods](crate). Use this for
+    /// the others, such as a shared counter:
     ///
     /// ```no_run
     /// use otterkeeper_client::Client;
@@ -179,16 +120,29 @@ impl<R: Recipe> Running<R> {
             if let Some(event) = self.ready.pop() {
                 return Some(event);
             }
-            tokio::select! {
-                biased;
-                event = self.events.recv() => {
-                    let event = event?;
-                    self.drive(|runner, out| runner.handle(&event, out));
-                }
-                // This value's own sender keeps the channel of events open.
-                () = self.client.orders().closed() => return None,
-            }
+            self.advance().await?;
         }
+    }
+
+    /// Like [`Running::next_event`], with the reason why the client is closed.
+    pub(crate) async fn next(&mut self) -> Result<R::Told, ClientError> {
+        self.next_event().await.ok_or_else(|| self.client.closed())
+    }
+
+    pub(crate) fn ready_event(&mut self) -> Option<R::Told> {
+        self.ready.pop()
+    }
+
+    /// Handles one event of the session. Returns `None` once the client is closed.
+    pub(crate) async fn advance(&mut self) -> Option<()> {
+        let event = tokio::select! {
+            biased;
+            event = self.events.recv() => event?,
+            // This value's own sender keeps the channel of events open.
+            () = self.client.orders().closed() => return None,
+        };
+        self.drive(|runner, out| runner.handle(&event, out));
+        Some(())
     }
 }
 

@@ -70,7 +70,7 @@ impl Client {
                 Some(MemberEvent::Joined { .. }) => break,
                 Some(MemberEvent::Failed(error)) => return Err(ClientError::Refused(error, path)),
                 Some(_) => {}
-                None => return Err(CLOSED),
+                None => return Err(member.client.closed()),
             }
         }
         let (leave, left) = oneshot::channel();
@@ -116,7 +116,7 @@ async fn stay(
                 Some(MemberEvent::Left) => return Ok(()),
                 Some(MemberEvent::Failed(error)) => return Err(ClientError::Refused(error, path)),
                 Some(_) => {}
-                None => return Err(CLOSED),
+                None => return Err(member.client.closed()),
             },
             _ = &mut left, if !is_leaving => {
                 is_leaving = true;
@@ -162,7 +162,7 @@ impl ServiceWatch {
                 Err(ClientError::Refused(error, self.path.clone()))
             }
             Some(event) => Ok(event),
-            None => Err(CLOSED),
+            None => Err(self.directory.client.closed()),
         }
     }
 

@@ -2,12 +2,13 @@
 
 use futures_util::Stream;
 use futures_util::stream::unfold;
+use otterkeeper_protocol::internal::refusal;
 use otterkeeper_protocol::recipe::settings::{
     Reader, Settings, SettingsEvent, Update, Writer, Written,
 };
 
 use crate::client::Client;
-use crate::error::{CLOSED, ClientError};
+use crate::error::ClientError;
 use crate::running::{Running, unique};
 
 /// Reads a group of settings and watches it for changes. Returned by [`Client::settings`].
@@ -35,7 +36,8 @@ impl Client {
     /// [`Written::Outdated`].
     ///
     /// # Errors
-    /// Fails if the server returns an error or the client is closed.
+    /// Fails if the server returns an error or the client is closed. If the znode at `path` holds
+    /// other data, the error is `BadArguments`, and [`Client::cause`] explains it.
     pub async fn update_settings(
         &self,
         path: &str,
@@ -43,10 +45,10 @@ impl Client {
     ) -> Result<Written, ClientError> {
         let mut writer = self.start(Writer::new(path, unique()));
         writer.send(|writer, out| writer.update(update, out));
-        match writer.next_event().await {
-            Some(Written::Failed(error)) => Err(ClientError::Refused(error, path.into())),
-            Some(written) => Ok(written),
-            None => Err(CLOSED),
+        match (writer.next().await?, refusal(writer.recipe())) {
+            (_, Some(cause)) => Err(self.bad_arguments(path, cause)),
+            (Written::Failed(error), _) => Err(ClientError::Refused(error, path.into())),
+            (written, _) => Ok(written),
         }
     }
 }
@@ -65,7 +67,7 @@ impl SettingsReader {
             Some(SettingsEvent::Failed(error)) => {
                 Err(ClientError::Refused(error, self.path.clone()))
             }
-            None => Err(CLOSED),
+            None => Err(self.reader.client.closed()),
         }
     }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::keep_watches;
+use otterkeeper_protocol::internal::{detect_data_loss, failure, keep_watches};
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_protocol::wire::client::ServerFrame;
@@ -21,6 +21,7 @@ use tokio::time::sleep;
 use crate::dial::{NoConnection, Tls};
 use crate::link::{Arrival, Link};
 use crate::platform::steady_time;
+use crate::queue::dispatch::Queues;
 
 /// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least this often, and learns
 /// soon afterwards that its session is over.
@@ -28,6 +29,9 @@ const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
 /// Frames that a connection may read ahead of the task.
 const ARRIVALS: usize = 256;
+
+/// Further plain calls are refused.
+const CALLS: usize = ClientConfig::new(1).calls as usize;
 
 /// The server and the session that handles show.
 #[derive(Clone, Default, Debug)]
@@ -39,6 +43,9 @@ pub(crate) struct Attachment {
     /// The cause that the server gave for the end of the latest connection.
     pub(crate) disconnect: Option<String>,
     pub(crate) protection: Protection,
+    /// Why the client has closed by itself.
+    pub(crate) failure: Option<&'static str>,
+    pub(crate) queues: Queues,
 }
 
 /// An order of a handle.
@@ -60,6 +67,7 @@ pub(crate) enum Asker {
     Call(oneshot::Sender<Outcome>),
     /// A recipe, and its own ID for the request.
     Recipe(mpsc::UnboundedSender<Event>, u64),
+    Nobody,
 }
 
 /// The result of an attempt to open the first session. An error names the server.
@@ -106,8 +114,10 @@ impl Task {
         trials: mpsc::UnboundedSender<Trial>,
     ) -> Self {
         let (arrivals_sender, arrivals) = mpsc::channel(ARRIVALS);
+        let mut core = Client::new(config, seed(), Time(0));
+        detect_data_loss(&mut core);
         Self {
-            core: Client::new(config, seed(), Time(0)),
+            core,
             servers,
             tls,
             start: steady_time(),
@@ -150,6 +160,9 @@ impl Task {
 
     fn ordered(&mut self, order: Order) {
         match order {
+            Order::Call(_, Asker::Call(sender)) if self.askers.len() >= CALLS => {
+                let _ = sender.send(Outcome::Unsent);
+            }
             Order::Call(request, asker) => {
                 self.last_call += 1;
                 let id = self.last_call;
@@ -166,6 +179,10 @@ impl Task {
                         session,
                         resumed: true,
                     });
+                }
+                // A client that only enqueues has no events that would remove them.
+                if self.listeners.len() == self.listeners.capacity() {
+                    self.listeners.retain(|it| !it.is_closed());
                 }
                 self.listeners.push(listener);
             }
@@ -227,6 +244,9 @@ impl Task {
     fn input(&mut self, input: Input) {
         let mut out = Vec::new();
         self.core.handle(self.now(), input, &mut out);
+        if let Some(why) = failure(&self.core) {
+            self.lock_attachment().failure = Some(why);
+        }
         for output in out {
             match output {
                 Output::Open { link, server } => {
@@ -345,9 +365,11 @@ pub(crate) fn created_ephemeral(event: &Event) -> Option<&str> {
 
 /// Deletes a znode, whatever the outcome.
 pub(crate) fn discard(path: String) -> Order {
-    let (sender, _) = oneshot::channel();
-    let delete = Op::Delete { path, version: -1 };
-    Order::Call(Request::Write(delete), Asker::Call(sender))
+    without_reply(Request::Write(Op::delete(path, -1)))
+}
+
+pub(crate) const fn without_reply(request: Request) -> Order {
+    Order::Call(request, Asker::Nobody)
 }
 
 /// Waits for a deadline of the core that is so many microseconds away, if there is one, but not too long.

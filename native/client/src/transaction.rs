@@ -1,7 +1,8 @@
 //! Atomic multi-operation transactions.
 
 use bytes::Bytes;
-use otterkeeper_protocol::request::{CreateMode, Error, Op, Request, Response};
+use otterkeeper_protocol::internal::first_failure;
+use otterkeeper_protocol::request::{CreateMode, Op, Request, Response};
 
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED, culprit};
@@ -88,14 +89,9 @@ impl Transaction<'_> {
             Ok(_) => return Err(UNEXPECTED),
             Err(error) => return Err(ClientError::Refused(error, "the transaction".into())),
         };
-        for (op, result) in self.ops.iter().zip(&results) {
-            match result {
-                Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => {}
-                Err(error) => {
-                    let path = culprit(*error, op).to_owned();
-                    return Err(ClientError::Refused(*error, path));
-                }
-            }
+        if let Some((index, error)) = first_failure(&results) {
+            let op = self.ops.get(index).ok_or(UNEXPECTED)?;
+            return Err(ClientError::Refused(error, culprit(error, op).into()));
         }
         Ok(results.into_iter().flatten().collect())
     }

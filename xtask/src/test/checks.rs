@@ -45,9 +45,10 @@ pub(super) const LINTS: [Check; 6] = [
 pub(super) const DOCUMENTATION: Check = ("documentation", documentation);
 
 /// These compile the same code again for other targets, so CI leaves them to `--long`.
-pub(super) const TARGETS: [Check; 2] = [
+pub(super) const TARGETS: [Check; 3] = [
     ("the core without a standard library", bare),
     ("server, xtask and tests for macOS", mac),
+    ("the client for Windows", windows),
 ];
 
 /// These need programs from conda-forge, so `--quick` leaves them out.
@@ -128,7 +129,7 @@ fn eslint(what: &str) -> Result<()> {
             "OTTERKEEPER_TYPESCRIPT_ESLINT",
             install::typescript_eslint()?,
         );
-    lint_new_files(step, &["*.js", "*.mjs", "*.ts"])
+    lint_new_files(step, &["*.js", "*.cjs", "*.mjs", "*.ts", "*.cts"])
 }
 
 fn lint_new_files(linter: Step, patterns: &[&str]) -> Result<()> {
@@ -226,11 +227,19 @@ fn mac(what: &str) -> Result<()> {
         "--bins",
         "--tests",
     ];
-    Toolchain::find(toolchain::MAC)?
-        .check(what, toolchain::MAC, "std,panic_abort", &packages)
-        // Nothing is linked, so the dependencies' C code, which needs Apple's SDK, is not compiled.
-        .env(&format!("CC_{}", toolchain::MAC), "true")
-        .env(&format!("AR_{}", toolchain::MAC), "true")
+    cross_check(what, toolchain::MAC, &packages)
+}
+
+fn windows(what: &str) -> Result<()> {
+    cross_check(what, toolchain::WINDOWS, &["-p=otterkeeper-client"])
+}
+
+fn cross_check(what: &str, target: &str, packages: &[&str]) -> Result<()> {
+    Toolchain::find(target)?
+        .check(what, target, "std,panic_abort", packages)
+        // Nothing is linked, so the dependencies' C code, which needs an SDK, is not compiled.
+        .env(&format!("CC_{target}"), "true")
+        .env(&format!("AR_{target}"), "true")
         .run()
         .map(drop)
 }

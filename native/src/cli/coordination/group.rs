@@ -4,7 +4,8 @@ use core::pin::pin;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::{CLOSED, unique};
+use otterkeeper_client::internal::closed;
+use otterkeeper_client::unique;
 use otterkeeper_node::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use serde_json::json;
 
@@ -121,13 +122,13 @@ fn show(
                         session.print(format_args!("-- {} members", members.len()))?;
                     }
                     Some(GroupEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                    None => return Err(CLOSED.into()),
+                    None => return Err(closed(&session.client).into()),
                 },
                 event = member.next_event() => match event {
                     Some(MemberEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
                     Some(MemberEvent::Lost) => eprintln!("the session has expired, or the znode was deleted; rejoining the group"),
                     Some(_) => {}
-                    None => return Err(CLOSED.into()),
+                    None => return Err(closed(&session.client).into()),
                 },
                 event = session.next() => {
                     let event = event?;

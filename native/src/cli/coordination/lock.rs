@@ -7,7 +7,8 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::{CLOSED, Running, unique};
+use otterkeeper_client::internal::closed;
+use otterkeeper_client::{Running, unique};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
 use otterkeeper_node::request::Listed;
@@ -43,6 +44,9 @@ pub(crate) struct Guarded {
     /// fencing token to every resource it modifies.
     #[arg(long)]
     warn: bool,
+    /// Let the servers delete the path once it is unused. Not for paths that kazoo shares.
+    #[arg(long)]
+    temporary: bool,
     /// Command to run, with its arguments. It receives the fencing token in the environment variable OTTERKEEPER_TOKEN.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
@@ -112,7 +116,7 @@ impl Guarded {
         remote.run(async |session| {
             let mut lock = session
                 .client
-                .start(Lock::new(path, kind, unique(), name()));
+                .start(Lock::new(path, kind, unique(), name()).temporary(self.temporary));
             let mut signals = Signals::listen();
             let token = self.acquire(session, &mut lock, &mut signals).await?;
             let outcome = self.under(&mut lock, token, &mut signals).await;
@@ -140,7 +144,7 @@ impl Guarded {
                     Some(LockEvent::Acquired { token }) => return Ok(token),
                     Some(LockEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
                     Some(_) => {}
-                    None => return Err(CLOSED.into()),
+                    None => return Err(closed(&session.client).into()),
                 },
                 event = session.next() => {
                     let event = event?;

@@ -1,16 +1,14 @@
 //! `otterkeeper queue`: adds entries to a queue and takes them out. The znodes are those of kazoo's queue.
 
+use core::pin::pin;
 use core::time::Duration;
 use std::ffi::OsString;
 use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
-use otterkeeper_client::recipe::{Recipe, RecipeStatus};
-use otterkeeper_client::{CLOSED, Running};
-use otterkeeper_node::base::id::Index;
-use otterkeeper_node::recipe::queue::{
-    Consumer, ConsumerEvent, LAST_PRIORITY, Producer, ProducerEvent,
-};
+use otterkeeper_client::EntryGuard;
+use otterkeeper_client::internal::closed;
+use otterkeeper_node::recipe::queue::{LAST_PRIORITY, Producer, ProducerEvent};
 use otterkeeper_node::request::{Error, Listed};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
@@ -82,11 +80,14 @@ enum Verb {
         /// Give up if no entry arrives within this time, such as 10s. A plain number is in seconds.
         #[arg(long, value_name = "TIME", value_parser = or_seconds)]
         wait: Option<Duration>,
+        /// If the command fails, move the entry to the queue NAME/failed, so that others can run.
+        #[arg(long, requires = "command")]
+        set_aside: bool,
         /// Queue name (under /queues) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
         path: String,
         /// Command that processes the entry. It receives the fencing token in the environment variable
-        /// OTTERKEEPER_TOKEN.
+        /// OTTERKEEPER_TOKEN, and the entry's name in OTTERKEEPER_ENTRY.
         #[arg(last = true, value_name = "COMMAND")]
         command: Vec<OsString>,
     },
@@ -115,7 +116,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                     session.print_or_json(line, &json!({ "name": name }))
                 }
                 Some(ProducerEvent::Failed(error)) => Err(Failure::Refused { error, path }),
-                None => Err(CLOSED.into()),
+                None => Err(closed(&session.client).into()),
             }
         }),
         Verb::List { remote, path } => remote.run(async |session| {
@@ -136,35 +137,40 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Verb::Take {
             remote,
             wait,
+            set_aside,
             path,
             command,
         } => remote.run(async |session| {
-            let name = String::from_utf8_lossy(&name()).into_owned();
-            let consumer = session.client.start(Consumer::new(&path, &name));
-            take(session, consumer, path, wait, &command).await
+            let mut signals = Signals::listen();
+            let mut entry = take(session, &path, wait, &mut signals).await?;
+            if command.is_empty() {
+                let about = json!({ "name": entry.name(), "token": entry.token().to_string() });
+                show(session, entry.value(), about)?;
+            } else if let Err(undone) = work(&command, &mut entry, &mut signals).await {
+                let fate = put_back(entry, set_aside && undone.has_failed).await?;
+                let program = command[0].to_string_lossy();
+                print_error(&format!("{program}: {}; the entry {fate}", undone.why));
+                return Err(Failure::Reported(undone.code));
+            }
+            finish(entry, &mut signals).await
         }),
     }
 }
 
 async fn take(
     session: &mut Session<'_>,
-    mut consumer: Running<Consumer>,
-    path: String,
+    path: &str,
     wait: Option<Duration>,
-    command: &[OsString],
-) -> Result<(), Failure> {
-    let mut signals = Signals::listen();
+    signals: &mut Signals,
+) -> Result<EntryGuard, Failure> {
     let limit = wait.and_then(|wait| Instant::now().checked_add(wait));
-    consumer.send(Consumer::take);
-    let (name, value, token) = loop {
+    let client = session.client.clone();
+    let name = String::from_utf8_lossy(&name()).into_owned();
+    let mut taking = pin!(client.take(path, &name));
+    loop {
         tokio::select! {
             biased;
-            event = consumer.next_event() => match event {
-                Some(ConsumerEvent::Taken { name, value, token }) => break (name, value, token),
-                Some(ConsumerEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                Some(_) => {}
-                None => return Err(CLOSED.into()),
-            },
+            entry = &mut taking => return Ok(entry?),
             event = session.next() => {
                 let event = event?;
                 session.report_connection(&event);
@@ -175,28 +181,7 @@ async fn take(
             // A claim on an entry ends with the session.
             _ = signals.next() => return Err(signals.failure()),
         }
-    };
-    if command.is_empty() {
-        show(
-            session,
-            &value,
-            json!({ "name": name, "token": token.to_string() }),
-        )?;
-    } else if let Err((why, code)) =
-        while_claimed(&mut consumer, work(command, value, token, &mut signals)).await
-    {
-        print_error(&format!(
-            "{}: {why}; the entry stays in the queue",
-            command[0].to_string_lossy()
-        ));
-        consumer.send(Consumer::give_back);
-        if consumer.recipe().standing() != RecipeStatus::Idle {
-            // Without a reply, the claim ends with the session.
-            let _ = timeout(REPLY_TIME, consumer.next_event()).await;
-        }
-        return Err(Failure::Reported(code));
     }
-    finish(consumer, path, &mut signals).await
 }
 
 /// The names and data of the first entries, in the order in which they are taken.
@@ -224,76 +209,88 @@ fn show(session: &Session<'_>, data: &[u8], mut about: Value) -> Result<(), Fail
     session.print_or_json("", &about)
 }
 
-/// Runs a command with the entry as its input. An error says why the work is not done, and has the exit code.
+/// Why a job is not done.
+struct Undone {
+    why: String,
+    code: u8,
+    /// Whether the command ran to its end, so that the entry may be to blame.
+    has_failed: bool,
+}
+
+/// Runs a command with the entry as its input.
 async fn work(
     words: &[OsString],
-    value: Bytes,
-    token: Index,
+    entry: &mut EntryGuard,
     signals: &mut Signals,
-) -> Result<(), (String, u8)> {
+) -> Result<(), Undone> {
+    let cut_short = |why, code| Undone {
+        why,
+        code,
+        has_failed: false,
+    };
     let mut command = job::command(words);
     command
-        .env("OTTERKEEPER_TOKEN", token.to_string())
+        .env("OTTERKEEPER_TOKEN", entry.token().to_string())
+        .env("OTTERKEEPER_ENTRY", entry.name())
         .stdin(Stdio::piped());
-    let mut job =
-        Job::start(&mut command).map_err(|error| (error.to_string(), not_started(&error)))?;
+    let mut job = Job::start(&mut command)
+        .map_err(|error| cut_short(error.to_string(), not_started(&error)))?;
     if let Some(mut input) = job.take_input() {
+        let value = entry.value().clone();
         // The command need not read its input.
         tokio::spawn(async move { input.write_all(&value).await });
     }
-    match job.ended(signals).await {
+    let warn = async {
+        entry.lost().await;
+        print_error("may have lost the claim on the entry; another consumer may take it again");
+        core::future::pending().await
+    };
+    let ended = tokio::select! {
+        biased;
+        never = warn => never,
+        ended = job.ended(signals) => ended,
+    };
+    match ended {
         // Many programs exit with 0 when they are asked to end.
         Ok(status) if job.is_ending() => {
             let why = "interrupted before it finished";
-            Err((why.into(), exit_code(status).max(1)))
+            Err(cut_short(why.into(), exit_code(status).max(1)))
         }
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err((status.to_string(), exit_code(status))),
-        Err(error) => Err((error.to_string(), 1)),
+        Ok(status) => Err(Undone {
+            why: status.to_string(),
+            code: exit_code(status),
+            has_failed: true,
+        }),
+        Err(error) => Err(cut_short(error.to_string(), 1)),
     }
 }
 
-/// Waits for the work, and fails it if the claim was lost meanwhile.
-async fn while_claimed(
-    consumer: &mut Running<Consumer>,
-    work: impl Future<Output = Result<(), (String, u8)>>,
-) -> Result<(), (String, u8)> {
-    let mut work = core::pin::pin!(work);
-    let lost = async {
-        while consumer
-            .next_event()
-            .await
-            .is_some_and(|it| it != ConsumerEvent::Lost)
-        {}
-    };
-    tokio::select! {
-        biased;
-        () = lost => print_error("lost the claim on the entry; another consumer may take it again"),
-        outcome = &mut work => return outcome,
+/// Returns what became of the entry. Without a reply, the claim ends with the session.
+async fn put_back(entry: EntryGuard, sets_aside: bool) -> Result<&'static str, Failure> {
+    if !sets_aside {
+        let _ = timeout(REPLY_TIME, entry.give_back()).await;
+        return Ok("stays in the queue");
     }
-    work.await?;
-    Err(("the session expired, or the claim was deleted".into(), 1))
+    let moved = timeout(REPLY_TIME, entry.set_aside()).await;
+    if moved.unwrap_or(Ok(false))? {
+        Ok("was set aside")
+    } else {
+        Ok("may still be in the queue")
+    }
 }
 
 /// Deletes the entry, whose work is done.
-async fn finish(
-    mut consumer: Running<Consumer>,
-    path: String,
-    signals: &mut Signals,
-) -> Result<(), Failure> {
-    consumer.send(Consumer::finish);
-    let why = loop {
-        tokio::select! {
-            biased;
-            event = consumer.next_event() => match event {
-                Some(ConsumerEvent::Finished) => return Ok(()),
-                Some(ConsumerEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                Some(ConsumerEvent::Lost) => break "the session expired",
-                Some(_) => {}
-                None => return Err(CLOSED.into()),
-            },
-            _ = signals.next() => break "this command was interrupted",
+async fn finish(entry: EntryGuard, signals: &mut Signals) -> Result<(), Failure> {
+    let why = tokio::select! {
+        biased;
+        is_finished = entry.finish() => {
+            if is_finished? {
+                return Ok(());
+            }
+            "the session expired, or the claim was deleted,"
         }
+        _ = signals.next() => "this command was interrupted",
     };
     print_error(&format!(
         "{why} before the entry was deleted; another consumer may take it again"

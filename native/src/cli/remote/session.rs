@@ -2,7 +2,9 @@
 
 mod output;
 
-use otterkeeper_client::{CLOSED, Client, ClientError, Events, SessionEvent, culprit, why};
+use otterkeeper_client::internal::closed;
+pub(crate) use otterkeeper_client::internal::first_failure;
+use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
@@ -321,7 +323,10 @@ impl<'a> Session<'a> {
             return core::future::pending().await;
         }
 
-        self.events.next_event().await.ok_or(CLOSED.into())
+        self.events
+            .next_event()
+            .await
+            .ok_or_else(|| closed(&self.client).into())
     }
 
     /// Waits until the session expires, and reports changes of the connection.
@@ -364,13 +369,4 @@ fn all_made(path: &str, response: Response) -> Result<(), Failure> {
             path: path.to_owned(),
         }),
     }
-}
-
-/// The position and the error of the operation that made a multi fail.
-pub(crate) fn first_failure(results: &[Result<Response, Error>]) -> Option<(usize, Error)> {
-    let reason = |(at, result): (usize, &Result<Response, Error>)| match result {
-        Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
-        Err(error) => Some((at, *error)),
-    };
-    results.iter().enumerate().find_map(reason)
 }

@@ -1,0 +1,118 @@
+//! Following an election or a group without taking part in it.
+
+use otterkeeper_protocol::internal::LeaderWatcher;
+use otterkeeper_protocol::recipe::group::{GroupEvent, GroupMember, GroupWatcher};
+
+use crate::client::Client;
+use crate::error::ClientError;
+use crate::running::Running;
+
+/// The leader of an election.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Leader {
+    /// The name that it passed to [`Client::elect`].
+    pub name: String,
+    /// Its fencing token.
+    pub token: u64,
+}
+
+/// Follows the leader of an election. Returned by [`Client::watch_leader`].
+#[derive(Debug)]
+pub struct LeaderWatch {
+    watcher: Running<LeaderWatcher>,
+    path: String,
+}
+
+/// Follows the members of a group. Returned by [`Client::members`].
+#[derive(Debug)]
+pub struct GroupWatch {
+    watcher: Running<GroupWatcher>,
+    path: String,
+}
+
+impl Client {
+    /// Returns the leader of the election at `path`, if it has one.
+    ///
+    /// # Errors
+    /// Fails if the server returns an error or the client is closed.
+    pub async fn leader(&self, path: &str) -> Result<Option<Leader>, ClientError> {
+        self.look_for_leader(path, false).next().await
+    }
+
+    /// Follows the leader of the election at `path`, which does not have to exist yet.
+    ///
+    /// ```no_run
+    /// # use otterkeeper_client::{Client, ClientError};
+    /// # async fn example(client: Client) -> Result<(), ClientError> {
+    /// let mut election = client.watch_leader("/elections/mail");
+    /// loop {
+    ///     match election.next().await? {
+    ///         Some(leader) => println!("{} leads", leader.name),
+    ///         None => println!("nobody leads"),
+    ///     }
+    /// }
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn watch_leader(&self, path: &str) -> LeaderWatch {
+        self.look_for_leader(path, true)
+    }
+
+    fn look_for_leader(&self, path: &str, follows: bool) -> LeaderWatch {
+        let mut watcher = self.start(LeaderWatcher::new(path, follows));
+        watcher.send(LeaderWatcher::start);
+        let path = path.into();
+        LeaderWatch { watcher, path }
+    }
+
+    /// Follows the members of the group at `path`.
+    ///
+    /// ```no_run
+    /// # use otterkeeper_client::{Client, ClientError};
+    /// # async fn example(client: Client) -> Result<(), ClientError> {
+    /// let _membership = client.join("/groups/workers", "10.0.0.7").await?;
+    /// let mut group = client.members("/groups/workers");
+    /// loop {
+    ///     println!("{} members", group.next().await?.len());
+    /// }
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn members(&self, path: &str) -> GroupWatch {
+        let mut watcher = self.start(GroupWatcher::new(path));
+        watcher.send(GroupWatcher::call);
+        let path = path.into();
+        GroupWatch { watcher, path }
+    }
+}
+
+impl LeaderWatch {
+    /// The first call returns the current leader; later calls wait for a change. Short terms may be
+    /// skipped. This method is cancel safe.
+    ///
+    /// # Errors
+    /// Fails if the server returns an error or the client is closed.
+    pub async fn next(&mut self) -> Result<Option<Leader>, ClientError> {
+        let znode = self.watcher.next().await?;
+        let znode = znode.map_err(|error| ClientError::Refused(error, self.path.clone()))?;
+        Ok(znode.map(|it| Leader {
+            name: String::from_utf8_lossy(&it.data).into_owned(),
+            token: it.token.0,
+        }))
+    }
+}
+
+impl GroupWatch {
+    /// The first call returns the current members; later calls wait for a change. This method is
+    /// cancel safe.
+    ///
+    /// # Errors
+    /// Fails if the server returns an error or the client is closed.
+    pub async fn next(&mut self) -> Result<Vec<GroupMember>, ClientError> {
+        match self.watcher.next().await? {
+            GroupEvent::Present(members) => Ok(members),
+            GroupEvent::Failed(error) => Err(ClientError::Refused(error, self.path.clone())),
+        }
+    }
+}

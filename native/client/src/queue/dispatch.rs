@@ -1,0 +1,177 @@
+//! The background task that serves all of a client's workers on one queue.
+
+use core::time::Duration;
+use std::collections::{HashMap, HashSet};
+
+use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict};
+use otterkeeper_protocol::request::{Request, WatchKind};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::task::yield_now;
+use tokio::time::{Instant, interval, sleep_until};
+
+use crate::client::Client;
+use crate::running::{Running, unique};
+use crate::task::without_reply;
+
+/// How long the listing and the watch outlive the last worker, who usually comes right back.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// The queues that a client takes from.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Queues {
+    tasks: HashMap<String, UnboundedSender<Command>>,
+    last_worker: u64,
+    is_draining: bool,
+    /// The paths of the program's own recursive watches, which a task must not remove.
+    pub(crate) watched: HashSet<String>,
+}
+
+#[derive(Debug)]
+enum Command {
+    Take(u64, String, UnboundedSender<JobEvent>),
+    Release(u64, Verdict),
+    Drain,
+}
+
+/// One call of `take`, from its wait to the end of its job. Dropping it gives the entry back.
+#[derive(Debug)]
+pub(super) struct Worker {
+    id: u64,
+    commands: UnboundedSender<Command>,
+    events: UnboundedReceiver<JobEvent>,
+}
+
+impl Worker {
+    /// Returns `None` if the client is closed or shutting down.
+    pub(super) fn start(client: &Client, path: &str, name: &str) -> Option<Self> {
+        let queues = &mut client.attachment().queues;
+        if queues.is_draining {
+            return None;
+        }
+        let commands = queues.tasks.entry(path.into()).or_insert_with(|| {
+            let (commands, inbox) = unbounded_channel();
+            client
+                .runtime
+                .spawn(serve(client.clone(), path.into(), inbox));
+            commands
+        });
+        queues.last_worker += 1;
+        let (id, commands) = (queues.last_worker, commands.clone());
+        let (sender, events) = unbounded_channel();
+        commands.send(Command::Take(id, name.into(), sender)).ok()?;
+        Some(Self {
+            id,
+            commands,
+            events,
+        })
+    }
+
+    pub(super) async fn next_event(&mut self) -> Option<JobEvent> {
+        self.events.recv().await
+    }
+
+    pub(super) fn release(&self, verdict: Verdict) {
+        // If the task has ended, `next_event` says so.
+        let _ = self.commands.send(Command::Release(self.id, verdict));
+    }
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        self.release(Verdict::GiveBack);
+    }
+}
+
+/// Stops handing out entries, and waits until no worker has one.
+pub(super) async fn drain(client: &Client) {
+    client.attachment().queues.is_draining = true;
+    let mut tasks = client.attachment().queues.tasks.clone();
+    tasks.retain(|_, task| task.send(Command::Drain).is_ok());
+    for task in tasks.values() {
+        task.closed().await;
+    }
+}
+
+struct Task {
+    dispatcher: Running<Dispatcher>,
+    workers: HashMap<u64, UnboundedSender<JobEvent>>,
+    linger: Duration,
+    last_used: Instant,
+}
+
+impl Task {
+    fn obey(&mut self, command: Command) {
+        self.dispatcher.send(|dispatcher, out| match command {
+            Command::Take(id, name, events) => {
+                self.workers.insert(id, events);
+                dispatcher.take(id, &name);
+            }
+            Command::Release(id, verdict) => dispatcher.release(id, verdict, out),
+            Command::Drain => {
+                self.linger = Duration::ZERO;
+                dispatcher.dismiss_waiting(out);
+            }
+        });
+    }
+
+    /// Passes on the events that have arrived. Returns whether a worker got any.
+    fn deliver(&mut self) -> bool {
+        self.dispatcher.catch_up();
+        let mut has_news = false;
+        while let Some((id, event)) = self.dispatcher.ready_event() {
+            (has_news, self.last_used) = (true, Instant::now());
+            let goes_on = matches!(event, JobEvent::Taken { .. } | JobEvent::Suspended);
+            if let Some(worker) = self.workers.get(&id) {
+                // A worker that has left has sent its verdict.
+                let _ = worker.send(event);
+            }
+            if !goes_on {
+                self.workers.remove(&id);
+            }
+        }
+        has_news
+    }
+}
+
+async fn serve(client: Client, path: String, mut inbox: UnboundedReceiver<Command>) {
+    let mut task = Task {
+        dispatcher: client.start(Dispatcher::new(&path, unique())),
+        workers: HashMap::new(),
+        linger: LINGER,
+        last_used: Instant::now(),
+    };
+    let mut refresh = interval(Duration::from_millis(Dispatcher::REFRESH.as_ms()));
+    refresh.reset();
+    loop {
+        tokio::select! {
+            _ = refresh.tick() => task.dispatcher.send(|dispatcher, _| dispatcher.refresh()),
+            Some(command) = inbox.recv() => task.obey(command),
+            progress = task.dispatcher.advance() => {
+                if progress.is_none() {
+                    return;
+                }
+            }
+            () = sleep_until(task.last_used + task.linger), if task.workers.is_empty() => {
+                // New workers send their command under this lock, so none is missed.
+                let queues = &mut client.attachment().queues;
+                if inbox.is_empty() {
+                    queues.tasks.remove(&path);
+                    if !queues.watched.contains(&path) {
+                        let request = Request::RemoveWatches { path, kind: WatchKind::Recursive };
+                        let _ = client.orders().send(without_reply(request));
+                    }
+                    return;
+                }
+            }
+        }
+        if task.deliver() {
+            // Workers that react at once can then share the next request.
+            yield_now().await;
+        }
+        while let Ok(command) = inbox.try_recv() {
+            task.obey(command);
+        }
+        task.deliver();
+        task.dispatcher.send(Dispatcher::flush);
+    }
+}

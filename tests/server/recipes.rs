@@ -1,0 +1,224 @@
+//! The Rust client's queues, locks, elections and settings, at a real server.
+
+use core::time::Duration;
+
+use futures_util::future::{join_all, try_join_all};
+use otterkeeper_client::request::WatchKind;
+use otterkeeper_client::{
+    Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, LockOptions, Request,
+    Update, WatchMode,
+};
+use otterkeeper_tests::process::{Cluster, metric, wait_until_async};
+use tokio::time::sleep;
+
+use super::guards::{run, wait_for_children};
+
+const LIMIT: Duration = Duration::from_secs(30);
+
+async fn connect(cluster: &Cluster) -> Client {
+    let options = ConnectOptions::new(cluster.servers().split(',')).session_timeout(LIMIT);
+    Client::connect(options.connect_timeout(LIMIT))
+        .await
+        .unwrap()
+}
+
+async fn fill(client: &Client, jobs: usize) -> Vec<String> {
+    let first = client.enqueue("/q", "job").await.unwrap();
+    let rest = try_join_all((1..jobs).map(|_| client.enqueue("/q", "job"))).await;
+    let mut names = [vec![first], rest.unwrap()].concat();
+    names.sort();
+    names
+}
+
+async fn wait_for_watches(cluster: &Cluster, count: u64) {
+    let watches = async || metric(&cluster.member(0).http, "watches");
+    wait_until_async("watches", watches, |it| *it == Some(count)).await;
+}
+
+#[test]
+fn fifty_workers_need_at_most_two_log_entries_per_job_and_leave_no_watch() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let client = connect(&cluster).await;
+        // More than the client's limit on plain calls.
+        fill(&client, 1_500).await;
+        let zxid = async || client.set("/q", "", None).await.unwrap().mzxid.0;
+        let before = zxid().await;
+        join_all((0..50).map(async |_| {
+            for _ in 0..30 {
+                assert_eq!(
+                    client.take("/q", "").await.unwrap().finish().await,
+                    Ok(true)
+                );
+            }
+        }))
+        .await;
+        assert!(zxid().await - before <= 3_000);
+        wait_for_children(&client, "/q/entries", 0).await;
+        wait_for_watches(&cluster, 0).await;
+    });
+}
+
+#[test]
+fn a_job_is_set_aside_and_the_programs_own_watch_stays() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let client = connect(&cluster).await;
+        client
+            .add_watch("/q", WatchMode::Recursive, None)
+            .await
+            .unwrap();
+        client.enqueue("/q", "good").await.unwrap();
+        client.enqueue_with_priority("/q", "bad", 1).await.unwrap();
+        assert!(client.enqueue_with_priority("/q", "", 1_000).await.is_err());
+        assert_eq!(
+            client.take("/q", "").await.unwrap().set_aside().await,
+            Ok(true)
+        );
+        for (path, value) in [("/q", "good"), ("/q/failed", "bad")] {
+            assert_eq!(client.take(path, "").await.unwrap().value(), value);
+        }
+        wait_for_watches(&cluster, 1).await;
+        let (path, kind) = ("/q".into(), WatchKind::Recursive);
+        let reply = client.call(Request::CheckWatches { path, kind }).await;
+        assert!(reply.unwrap().result.is_ok());
+    });
+}
+
+#[test]
+fn graceful_restarts_and_a_killed_leader_neither_lose_nor_repeat_a_job() {
+    let mut cluster = Cluster::start(3);
+    let work = async |client: Client| {
+        let mut ran = Vec::new();
+        while let Ok(job) = client.take("/q", "").await {
+            ran.push(job.name().to_owned());
+            sleep(Duration::from_millis(50)).await;
+            assert_eq!(job.finish().await, Ok(true));
+        }
+        ran
+    };
+    run(async {
+        let observer = connect(&cluster).await;
+        let (names, mut ran) = (fill(&observer, 300).await, Vec::new());
+        let mut leader = Some(cluster.leader().unwrap());
+        while !observer
+            .get_children("/q/entries")
+            .await
+            .unwrap()
+            .is_empty()
+        {
+            let clients = [connect(&cluster).await, connect(&cluster).await];
+            let workers = join_all((0..10).map(|it| work(clients[it % 2].clone())));
+            let restart = async {
+                sleep(Duration::from_millis(300)).await;
+                if let Some(leader) = leader.take() {
+                    cluster.kill(leader);
+                }
+                assert_eq!(
+                    join_all(clients.map(|it| it.shutdown(LIMIT))).await,
+                    [true; 2]
+                );
+            };
+            ran.extend(tokio::join!(workers, restart).0.concat());
+        }
+        ran.sort();
+        assert_eq!(ran, names);
+    });
+}
+
+#[test]
+fn contended_locks_leave_no_watches() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let clients = [connect(&cluster).await, connect(&cluster).await];
+        join_all(clients.iter().map(async |client| {
+            for _ in 0..200 {
+                client
+                    .lock("/l", "")
+                    .await
+                    .unwrap()
+                    .release()
+                    .await
+                    .unwrap();
+            }
+        }))
+        .await;
+        wait_for_watches(&cluster, 0).await;
+    });
+}
+
+#[test]
+fn a_leader_is_observed_and_writes_only_while_it_leads() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let client = connect(&cluster).await;
+        let mut election = client.watch_leader("/e");
+        assert_eq!(election.next().await, Ok(None));
+        let old = client.elect("/e", "old").await.unwrap();
+        assert_eq!(election.next().await.unwrap().unwrap().token, old.token());
+        let attempt = || client.try_lock("/e", LockOptions::new("new"));
+        assert!(attempt().await.unwrap().is_none());
+
+        client.ensure_path("/a/b").await.unwrap();
+        let write = || old.transaction().set("/a/b", "", None).commit();
+        write().await.unwrap();
+        client.delete_tree("/e").await.unwrap();
+        let _new = attempt().await.unwrap().unwrap();
+        assert_eq!(client.leader("/e").await.unwrap().unwrap().name, "new");
+        let lost = ClientError::Refused(Error::NoNode, old.znode().into());
+        assert_eq!(write().await, Err(lost));
+
+        let _member = client.join("/g", "one").await.unwrap();
+        assert_eq!(client.members("/g").next().await.unwrap()[0].data, "one");
+    });
+}
+
+#[test]
+fn settings_follow_direct_edits_and_spare_other_data() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let client = connect(&cluster).await;
+        client
+            .create("/c", "{}", CreateMode::Persistent)
+            .await
+            .unwrap();
+        client
+            .update_settings("/c", Update::default())
+            .await
+            .unwrap_err();
+        assert!(
+            client
+                .cause(Error::BadArguments)
+                .unwrap()
+                .contains("other data")
+        );
+        client.ensure_path("/c/limit").await.unwrap();
+        let mut reader = client.settings("/c");
+        reader.next().await.unwrap();
+        client.set("/c/limit", "2", None).await.unwrap();
+        assert_eq!(reader.next().await.unwrap().values["limit"], "2");
+    });
+}
+
+#[test]
+fn waiting_calls_learn_that_the_cluster_has_lost_its_data() {
+    let mut cluster = Cluster::start(1);
+    run(async {
+        let options = ConnectOptions::new([cluster.servers()]).request_timeout(LIMIT);
+        let options = options.session_timeout(Duration::from_secs(4));
+        let client = Client::connect(options).await.unwrap();
+        fill(&client, 50).await;
+        cluster.kill(0);
+        cluster.wipe(0, false);
+        cluster.run(0);
+        let (lock, job, data) = tokio::join!(
+            client.lock("/l", ""),
+            client.take("/q", ""),
+            client.get("/")
+        );
+        for error in [lock.unwrap_err(), job.unwrap_err(), data.unwrap_err()] {
+            assert_eq!(error.kind(), ErrorKind::Closed);
+            assert!(error.to_string().contains("reset or replaced"), "{error}");
+        }
+    });
+}
