@@ -8,5 +8,5 @@ const { default: typescript } = await import(`${process.env.OTTERKEEPER_TYPESCRI
 export default [
   js.configs.recommended,
   { languageOptions: { globals: { ...globals.browser, ...globals.node } } },
-  ...typescript.configs.recommended.map((config) => ({ ...config, files: ["**/*.ts"] })),
+  ...typescript.configs.recommended.map((config) => ({ ...config, files: ["**/*.{ts,cts}"] })),
 ];

@@ -9,6 +9,7 @@ import { app, handover, install, run, secureSettings, stage, start, tool } from 
 
 await install();
 await import(join(app, "kit.mjs"));
+await import(join(app, "recipes.mjs"));
 
 const secure = await secureSettings();
 const node = process.execPath;
@@ -90,6 +91,29 @@ test("it has strict types, bundles without setup, and stays within 150 kB", asyn
   ]);
   const { stdout } = await run(tool("ESBUILD"), ["--bundle", "--format=esm", "scenarios.mjs"]);
   assert.ok(brotliCompressSync(stdout).length <= 150_000);
+});
+
+staged("it works in Jest, in CommonJS with TypeScript, and bundled for Node", async (stage) => {
+  const env = { SERVERS: stage.addresses.http.join() };
+  await run(node, [join(tool("JEST"), "bin/jest.js"), "jest.test.cjs"], env);
+  for (const module of ["commonjs", "node16"]) {
+    const flags = `--strict --target es2022 --module ${module} common.cts`.split(" ");
+    await run(node, [join(tool("TYPESCRIPT"), "bin/tsc"), ...flags]);
+    await run(node, ["common.cjs"]);
+  }
+  const script = `
+    import { connect } from "otterkeeper";
+    connect({ servers: process.env.SERVERS }).then((client) => client.close());`;
+  for (const [format, bundle] of Object.entries({ esm: "bundle.mjs", cjs: "bundle.cjs" })) {
+    const flags = `--bundle --platform=node --format=${format} --outfile=${bundle}`.split(" ");
+    await run(tool("ESBUILD"), [...flags, save("entry.mjs", script)]);
+    for (const runtime of [node, tool("NEWEST_NODE")]) await run(runtime, [bundle], env);
+  }
+});
+
+test("failures name their cause on the oldest and the newest Node", async () => {
+  for (const runtime of [node, tool("NEWEST_NODE")])
+    await run(runtime, ["failures.mjs", tool("BIN")]);
 });
 
 test("the program of 0.1.3 compiles and runs", async () => {

@@ -29,6 +29,7 @@ const PUPPETEER: &str = "24.23.0";
 const AXE: &str = "4.14.1";
 /// The version of npm's `eslint`. Version 10 does not run on Debian 12's Node.
 const ESLINT: &str = "9.39.1";
+const JEST: &str = "30.2.0";
 const TYPESCRIPT: &str = "5.9.3";
 const TYPESCRIPT_ESLINT: &str = "8.46.2";
 const PYTEST: &str = "pytest==8.4.2";
@@ -36,7 +37,7 @@ const PYYAML: &str = "PyYAML==6.0.3";
 const DENO: &str = "2.9.6";
 const BUN: &str = "1.5.0";
 /// The oldest Node that the npm package supports, and one that has its own WebSocket.
-const NODES: [u32; 2] = [20, 22];
+const NODES: [u32; 2] = [20, 24];
 const RUFF: &str = "ruff==0.14.0";
 /// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none as new.
 const NEXTEST: &str = "0.9.143";
@@ -173,11 +174,20 @@ pub(crate) fn supported_node() -> Result<PathBuf> {
     node_from(NODES[0])
 }
 
+pub(crate) fn newest_node() -> Result<PathBuf> {
+    node_from(NODES[1])
+}
+
+/// Installs Jest, and returns its folder.
+pub(crate) fn jest() -> Result<PathBuf> {
+    npm("jest", JEST)
+}
+
 /// Installs the npm package's other runtimes. Deno and Bun publish their own builds on npm.
 pub(crate) fn other_runtimes() -> Result<Vec<PathBuf>> {
     let program = |name, version| anyhow::Ok(npm(name, version)?.with_file_name(".bin").join(name));
     Ok(vec![
-        node_from(NODES[1])?,
+        newest_node()?,
         program("deno", DENO)?,
         program("bun", BUN)?,
     ])

@@ -59,20 +59,31 @@ pub(crate) fn pack() -> Result<PathBuf> {
             inlined(name, &loader)?,
         )?;
     }
-    Step::new("check and compile TypeScript", "node")
-        .args(&[
-            typescript.join("bin/tsc"),
-            "-p".into(),
-            source.clone(),
-            "--outDir".into(),
-            package.join("dist"),
-        ])
+    let tsc = |what, flags: &str| {
+        Step::new(what, "node")
+            .args(&[typescript.join("bin/tsc")])
+            .args(&Vec::from_iter(flags.split_whitespace()))
+            .directory(&package)
+    };
+    tsc("check and compile TypeScript", "--outDir dist -p")
+        .args(&[&source])
         .run()?;
+    // For Jest, and other tools that cannot `require` an ES module.
+    let common = "--noCheck --target es2022 --module commonjs --moduleResolution node10";
+    let flags = format!("{common} --verbatimModuleSyntax false --outDir cjs -p");
+    tsc("compile it to CommonJS", &flags)
+        .args(&[&source])
+        .run()?;
+    let flags = format!("{common} --allowJs --outDir cjs/wasm");
+    tsc("compile the bindings to CommonJS", &flags)
+        .args(&["dist/wasm/engine.js", "dist/wasm/simulator.js"])
+        .run()?;
+    fs::write(package.join("cjs/package.json"), r#"{"type": "commonjs"}"#)?;
 
-    let mut manifest: serde_json::Value =
-        serde_json::from_slice(&fs::read(source.join("package.json"))?)?;
-    manifest["version"] = VERSION.into();
-    fs::write(package.join("package.json"), format!("{manifest:#}\n"))?;
+    // Edited as text, because the order of the conditions in `exports` matters.
+    let manifest = fs::read_to_string(source.join("package.json"))?;
+    let manifest = manifest.replacen('{', &format!("{{\n  \"version\": \"{VERSION}\","), 1);
+    fs::write(package.join("package.json"), manifest)?;
     copy(&source.join("examples"), &package.join("examples"))?;
     fs::copy(crate::root().join("LICENSE"), package.join("LICENSE"))?;
     fs::copy(
@@ -104,6 +115,8 @@ pub(crate) fn with_tools(step: Step, tarball: &Path, server: &Path) -> Result<St
         .env("OTTERKEEPER_TARBALL", tarball)
         .env("OTTERKEEPER_BIN", server)
         .env("OTTERKEEPER_PYTHON", install::python_with_pytest()?)
+        .env("OTTERKEEPER_JEST", install::jest()?)
+        .env("OTTERKEEPER_NEWEST_NODE", install::newest_node()?)
         .env("OTTERKEEPER_TYPESCRIPT", install::typescript()?)
         .env(
             "OTTERKEEPER_ESBUILD",

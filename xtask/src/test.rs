@@ -61,7 +61,7 @@ pub(crate) struct Options {
     /// Only this: each deployment in the table of swaps, first on ZooKeeper 3.9.5 and then swapped
     #[arg(long, group = "extent")]
     swap: bool,
-    /// Only this: the npm package in Node 20 and 22, Deno, Bun and Chromium
+    /// Only this: the npm package in Node 20 and 24, Deno, Bun and Chromium
     #[arg(long, group = "extent")]
     runtimes: bool,
     /// Only this: the Helm chart's rollouts, under a real control plane without containers

@@ -1,20 +1,16 @@
 // The API and the test kit, on the simulator.
 
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { LostError, OutcomeUnknownError, connect } from "otterkeeper";
 import { simulate } from "otterkeeper/testing";
+import { latest, next, simulated, times } from "./simulated.mjs";
 
-const simulated = (name, body) =>
-  test(name, () =>
-    simulate(async (cluster) => body(await cluster.connect(), await cluster.connect(), cluster)),
-  );
-const next = async (subscription) => (await subscription.next()).value;
 const forever =
   (client) =>
   ({ signal }) =>
     client.clock.sleep(Infinity, { signal });
-const latest = { linearizable: true };
 const own = (permissions) => [{ scheme: "auth", id: "", permissions }];
 
 simulated("znodes and transactions", async (client) => {
@@ -196,7 +192,6 @@ simulated("without a majority, requests and connecting time out", async (a, _, c
 });
 
 test("a failover neither repeats an enqueue nor gives an entry two holders", async () => {
-  const times = (count, start) => Array.from({ length: count }, (_, index) => start(index));
   const story = (delay) => async (cluster) => {
     const [client, holders] = [await cluster.connect(), []];
     const failover = async () => {
@@ -265,4 +260,23 @@ test("a deadlock fails with its seed", async () => {
     simulate(() => new Promise(() => {}), { seed: 5, timeLimit: 60_000 }),
     { seed: 5, message: /deadlocked/ },
   );
+});
+
+simulated("reading files takes no virtual time", async ({ clock }) => {
+  const before = clock.now();
+  for (let read = 0; read < 20; read++) await readFile(new URL(import.meta.url));
+  assert.equal(clock.now(), before);
+});
+
+test("a client can be closed after its simulation", async () => {
+  await (await simulate((cluster) => cluster.connect())).close();
+});
+
+test("a run that meets no fault says so", async ({ mock }) => {
+  const story = (cluster) => cluster.connect().then(() => cluster.advance(500));
+  const warn = mock.method(console, "warn", () => {});
+  await simulate(story, { faults: true, faultInterval: 100 });
+  assert.equal(warn.mock.callCount(), 0);
+  await simulate(story, { faults: true });
+  assert.match(warn.mock.calls[0].arguments[0], /before its first fault/);
 });

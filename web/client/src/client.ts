@@ -1,6 +1,6 @@
 // The public API of a session.
 
-import { RequestError } from "./errors.js";
+import { LostError, RequestError } from "./errors.js";
 import {
   Bytes,
   type Response,
@@ -8,22 +8,27 @@ import {
   fromOperation,
   integer,
   known,
+  signalOf,
   toAcl,
   toBytes,
   toStat,
 } from "./messages.js";
-import { first, follow, hold } from "./recipes.js";
+import { Queues } from "./queues.js";
+import { BUSY, type Start, first, follow, hold } from "./recipes.js";
 import { clockOf } from "./runtime.js";
 import { type Session, requirePath } from "./session.js";
 import type {
   Abortable,
   Acl,
-  Clock,
+  Attempt,
   Config,
   Credentials,
   Data,
   Hold,
-  HoldOptions,
+  Job,
+  Leader,
+  LockHold,
+  LockOptions,
   Member,
   Operation,
   OperationResult,
@@ -31,7 +36,8 @@ import type {
   SessionEvent,
   Stat,
   Subscription,
-  Value,
+  TimeoutClock,
+  WaitOptions,
   WatchEvent,
   WriteOptions,
   Znode,
@@ -44,12 +50,18 @@ const CLOSE_LIMIT = 3000;
 
 type Work<T, Given = Hold> = (hold: Given) => T | Promise<T>;
 
+function toLeader(update: Update): Leader | undefined | false {
+  if (update.type !== "members") return false;
+  return update.members.map(([, data, token]) => ({ name: new Bytes(data).text, token }))[0];
+}
+
 /** A session. It moves between servers by itself, and a new one replaces it if it expires. */
 export class Client {
   /** Code that takes its time from here runs unchanged under `otterkeeper/testing`. */
-  readonly clock: Clock;
+  readonly clock: TimeoutClock;
   #session: Session;
   #watches: Watches;
+  #queues: Queues;
   #acl: Acl[];
   #closing?: Promise<void>;
 
@@ -57,6 +69,7 @@ export class Client {
   constructor(session: Session, acl: Acl[]) {
     this.#session = session;
     this.#watches = new Watches(session);
+    this.#queues = new Queues(session, this.#watches);
     this.#acl = acl;
     this.clock = clockOf(session.runtime);
   }
@@ -72,12 +85,13 @@ export class Client {
   }
 
   /** Reports changes of the connection and the session from now on. */
-  status({ signal }: Abortable = {}): Subscription<SessionEvent> {
-    const stream = new Stream<SessionEvent>(signal);
+  status(options?: Abortable): Subscription<SessionEvent> {
+    const stream = new Stream<SessionEvent>(signalOf(options));
+    this.#session.bind(stream);
     stream.onEnd(
       this.#session.listen((notice) => {
-        if (notice.type === "closed") stream.close();
-        else if (notice.type !== "watch" && notice.type !== "missed") stream.push(notice);
+        if (notice.type !== "closed" && notice.type !== "watch" && notice.type !== "missed")
+          stream.push(notice);
       }),
     );
     return stream;
@@ -91,8 +105,20 @@ export class Client {
     return (this.#closing ??= this.#session.close(CLOSE_LIMIT));
   }
 
+  /**
+   * Closes the client once the running callbacks of `take` have ended, or `signal` aborts.
+   * Meanwhile, `take` rejects and everything else works. Returns whether all jobs ended in time.
+   */
+  async shutdown(options?: Abortable): Promise<boolean> {
+    const signal = signalOf(options);
+    const [{ status }] = await Promise.allSettled([abortable(this.#queues.drain(), signal)]);
+    await this.close();
+    return status === "fulfilled";
+  }
+
   /** Adds an identity, also for later connections. A wrong password is just another identity. */
-  async authenticate(credentials: Credentials, { signal }: Abortable = {}): Promise<void> {
+  async authenticate(credentials: Credentials, options?: Abortable): Promise<void> {
+    const signal = signalOf(options);
     known(credentials, "user password token");
     const [scheme, ...parts] =
       "token" in credentials
@@ -183,11 +209,28 @@ export class Client {
     await this.#write({ op: "delete", path }, options);
   }
 
+  /** Creates a path and its parents as empty znodes, where they are missing. */
+  async ensurePath(path: string, options?: Abortable): Promise<void> {
+    await this.#once(path, "EnsurePath", (it) => it.type === "done", signalOf(options));
+  }
+
+  /** Deletes a znode, if it exists, and everything under it. This is not atomic. */
+  async deleteTree(path: string, options?: Abortable): Promise<void> {
+    await this.#once(path, "DeleteTree", (it) => it.type === "done", signalOf(options));
+  }
+
+  #once<T>(
+    path: string,
+    spec: unknown,
+    convert: (update: Update) => T | false,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    return first(this.#session, follow(this.#session, path, spec, convert, signal));
+  }
+
   /** Applies all operations, or none. */
-  async transaction(
-    operations: Operation[],
-    { signal }: Abortable = {},
-  ): Promise<OperationResult[]> {
+  async transaction(operations: Operation[], options?: Abortable): Promise<OperationResult[]> {
+    const signal = signalOf(options);
     const paths = operations.map(({ path }) => path);
     const request = { Multi: operations.map((operation) => this.#encode(operation)) };
     const { Multi: results } = await this.#session.call(request, paths, signal);
@@ -210,37 +253,85 @@ export class Client {
    * Waits for a lock, runs `work`, and releases the lock. Rejects with a `LostError` if the lock
    * was not certain until `work` ended. `shared` holders exclude only those that are not shared.
    */
-  async lock<T>(
+  async lock<T>(path: string, work: Work<T, LockHold>, options: LockOptions = {}): Promise<T> {
+    return this.#lock(path, work, options, true);
+  }
+
+  /** Like `lock`, but does not wait if another contender comes first. */
+  async tryLock<T>(
     path: string,
-    work: Work<T>,
-    options: HoldOptions & { shared?: boolean } = {},
+    work: Work<T, LockHold>,
+    options: LockOptions = {},
+  ): Promise<Attempt<T>> {
+    try {
+      return { acquired: true, value: await this.#lock(path, work, options, false) };
+    } catch (error) {
+      if (error === BUSY) return { acquired: false };
+      throw error;
+    }
+  }
+
+  #lock<T>(
+    path: string,
+    work: Work<T, LockHold>,
+    options: LockOptions,
+    waits: boolean,
   ): Promise<T> {
-    const { name = "", shared = false, signal } = known(options, "name shared signal");
-    return hold(this.#session, path, { Lock: { name, shared } }, (held) => work(held), signal);
-  }
-
-  /** Stands for election, and leads while `work` runs. The leader is whoever holds the lock. */
-  async elect<T>(path: string, work: Work<T>, options: HoldOptions = {}): Promise<T> {
-    return this.lock(path, work, known(options, "name signal"));
-  }
-
-  /** Is a member of a group while `work` runs. The other members can read `data`. */
-  async join<T>(path: string, data: Data, work: Work<T>, { signal }: Abortable = {}): Promise<T> {
+    known(options, "name shared temporary signal waitSignal");
+    const { name = "", shared = false, temporary = false, signal, waitSignal } = options;
     return hold(
       this.#session,
       path,
-      { Join: { data: toBytes(data) } },
-      (held) => work(held),
+      this.#recipe(path, { Lock: { name, shared, temporary, waits } }),
+      (held, { name: znode }) =>
+        work({ ...held, znode, transaction: (ops) => this.#fenced(path, znode, ops) }),
       signal,
+      [waitSignal],
     );
   }
 
+  async #fenced(lock: string, znode: string, operations: Operation[]): Promise<OperationResult[]> {
+    try {
+      return (await this.transaction([{ op: "check", path: znode }, ...operations])).slice(1);
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      if (error.index) throw Object.assign(error, { index: error.index - 1 });
+      if (error.code !== "NO_NODE" && error.code !== "SESSION_EXPIRED") throw error;
+      throw new LostError(lock, "its znode is gone, so nothing was changed");
+    }
+  }
+
+  #recipe(path: string, spec: unknown): Start {
+    return (listener) => this.#session.start(path, spec, listener);
+  }
+
+  /** Stands for election, and leads while `work` runs. The leader is whoever holds the lock. */
+  async elect<T>(path: string, work: Work<T, LockHold>, options: WaitOptions = {}): Promise<T> {
+    return this.lock(path, work, known(options, "name signal waitSignal"));
+  }
+
+  /** Returns the leader of an election, if it has one. */
+  async leader(path: string, options?: Abortable): Promise<Leader | undefined> {
+    return this.#once(path, "Leader", toLeader, signalOf(options));
+  }
+
+  /** Yields the leader of an election, at first and after changes. */
+  watchLeader(path: string, options?: Abortable): Subscription<Leader | undefined> {
+    return follow(this.#session, path, "WatchLeader", toLeader, signalOf(options));
+  }
+
+  /** Is a member of a group while `work` runs. The other members can read `data`. */
+  async join<T>(path: string, data: Data, work: Work<T>, options?: Abortable): Promise<T> {
+    const start = this.#recipe(path, { Join: { data: toBytes(data) } });
+    return hold(this.#session, path, start, (held) => work(held), signalOf(options));
+  }
+
   /** Yields the members of a group, at first and after changes. */
-  members(path: string, { signal }: Abortable = {}): Subscription<Member[]> {
+  members(path: string, options?: Abortable): Subscription<Member[]> {
     const convert = (update: Update): Member[] | false =>
       update.type === "members" &&
       update.members.map(([name, data, token]) => Object.assign(new Bytes(data), { name, token }));
-    return follow(this.#session, path, "Members", convert, signal);
+    return follow(this.#session, path, "Members", convert, signalOf(options));
   }
 
   /** Adds an entry to a queue, and returns its name. `priority` goes from 0 (first) to 999. */
@@ -251,33 +342,23 @@ export class Client {
   ): Promise<string> {
     const { priority = 100, signal } = known(options, "priority signal");
     const spec = { Put: { priority: integer("priority", priority, 0, 999), data: toBytes(data) } };
-    return first(
-      this.#session,
-      follow(this.#session, path, spec, (it) => it.type === "stored" && it.name, signal),
-    );
+    return this.#once(path, spec, (it) => it.type === "stored" && it.name, signal);
   }
 
   /** Waits for a queue's first entry. It is deleted if `work` succeeds, and put back otherwise. */
-  async take<T>(path: string, work: Work<T, Hold & Value>, options: HoldOptions = {}): Promise<T> {
-    const { name = "", signal } = known(options, "name signal");
-    return hold(
-      this.#session,
-      path,
-      { Take: { name } },
-      (held, data) => work(Object.assign(new Bytes(data), held)),
-      signal,
-    );
+  async take<T>(path: string, work: Work<T, Job>, options: WaitOptions = {}): Promise<T> {
+    return this.#queues.take(path, work, known(options, "name signal waitSignal"));
   }
 
   /** Yields a consistent snapshot of a configuration, at first and after changes. */
-  watchConfig(path: string, { signal }: Abortable = {}): Subscription<Config> {
+  watchConfig(path: string, options?: Abortable): Subscription<Config> {
     const convert = (update: Update): Config | false =>
       update.type === "config" && {
         version: update.version,
         values: Object.fromEntries(update.values.map(([key, data]) => [key, new Bytes(data).text])),
       };
-    const stream = follow(this.#session, path, "Config", convert, signal);
-    stream.onEnd(this.#watches.retain(path, "Persistent"));
+    const stream = follow(this.#session, path, "Config", convert, signalOf(options));
+    stream.onEnd(this.#watches.retain(path, "Recursive"));
     return stream;
   }
 
@@ -299,9 +380,6 @@ export class Client {
       return [key, value === null ? undefined : toBytes(value)];
     });
     const spec = { Update: { version, values } };
-    return first(
-      this.#session,
-      follow(this.#session, path, spec, (it) => it.type === "written" && it.version, signal),
-    );
+    return this.#once(path, spec, (it) => it.type === "written" && it.version, signal);
   }
 }

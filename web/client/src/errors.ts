@@ -35,7 +35,7 @@ export class OutcomeUnknownError extends OtterkeeperError {
   }
 }
 
-/** No server opened a session (`UNREACHABLE`), or the client is `CLOSED`. */
+/** No server opened a session (`UNREACHABLE`), or the client is `CLOSED`. The message says why. */
 export class ConnectionError extends OtterkeeperError {
   override name = "ConnectionError";
 }
@@ -49,5 +49,16 @@ export class LostError extends OtterkeeperError {
     why: string,
   ) {
     super("LOST", `${path} is no longer certain to be held: ${why}`);
+  }
+}
+
+/** Errors are made when a reply arrives. This gives them the stack of the code that awaits them. */
+export async function traced<T>(promise: Promise<T>): Promise<T> {
+  try {
+    return await promise;
+  } catch (error) {
+    const v8 = Error as { captureStackTrace?(error: object): void };
+    if (error instanceof OtterkeeperError) v8.captureStackTrace?.(error);
+    throw error;
   }
 }

@@ -2,7 +2,7 @@
 // them.
 
 import { OutcomeUnknownError, RequestError } from "./errors.js";
-import type { Acl, Data, Operation, Stat, Value, ZnodeOptions } from "./types.js";
+import type { Abortable, Acl, Data, Operation, Stat, Value, ZnodeOptions } from "./types.js";
 
 export interface RawAcl {
   scheme: string;
@@ -35,16 +35,22 @@ export interface Failure {
   code: string;
   message: string;
   index?: number;
+  path?: string;
 }
 
+export type Verdict = "finish" | "giveBack" | "setAside";
+
+/** `name` is the name of a queue's entry, or the path of a lock's znode. */
+export type Held = { type: "held"; token: bigint; data: Uint8Array; name: string };
+
 export type Update =
-  | { type: "held"; token: bigint; data: Uint8Array }
+  | Held
   | { type: "stored"; name: string }
   | { type: "members"; members: [string, Uint8Array, bigint][] }
   | { type: "config"; version: number; values: [string, Uint8Array][] }
   | { type: "written"; version: number }
   | { type: "failed"; error: Failure }
-  | { type: "lost" | "ended" };
+  | { type: "done" | "lost" | "ended" };
 
 export const EVENTS = {
   NodeCreated: "created",
@@ -56,10 +62,15 @@ export const EVENTS = {
 export const OPEN: Acl[] = [{ scheme: "world", id: "anyone", permissions: "cdrwa" }];
 const BITS: Record<string, number> = { c: 4, d: 8, r: 1, w: 2, a: 16 };
 const MODES = { persistent: "Persistent", ephemeral: "Ephemeral", container: "Container" };
+const FIELDS: Record<string, string> = {
+  set: "op path data version",
+  setAcl: "op path acl version",
+};
 const TYPES: Record<string, string> = {
   name: "string",
   version: "number",
   shared: "boolean",
+  temporary: "boolean",
   sequential: "boolean",
   recursive: "boolean",
   linearizable: "boolean",
@@ -138,7 +149,7 @@ export function fromOperation(operation: Operation, defaultAcl: Acl[]): unknown 
       },
     };
   }
-  const { op, path, version = -1 } = known(operation, "op path data acl version");
+  const { op, path, version = -1 } = known(operation, FIELDS[operation.op] ?? "op path version");
   integer("version", version, -(2 ** 31));
   switch (operation.op) {
     case "set":
@@ -154,7 +165,8 @@ export function fromOperation(operation: Operation, defaultAcl: Acl[]): unknown 
   }
 }
 
-export function toError({ code, message, index }: Failure, path: string): Error {
+export function toError(failure: Failure, named: string): Error {
+  const { code, message, index, path = named } = failure;
   return code === "OUTCOME_UNKNOWN"
     ? new OutcomeUnknownError(`${path}: ${message}`)
     : new RequestError(code, message, path, index);
@@ -174,6 +186,12 @@ export function known<T extends object>(options: T, names: string): T {
       throw new TypeError(`unknown option "${name}"; expected any of: ${names}`);
   }
   return options;
+}
+
+/** For calls whose only option is `signal`. */
+export function signalOf(options: Abortable = {}): AbortSignal | undefined {
+  // Released programs may pass the hold of a callback, which is an `Abortable` too.
+  return ("isHeld" in Object(options) ? options : known(options, "signal")).signal;
 }
 
 export function integer(name: string, value: number, min: number, max = 2 ** 31 - 1): number {

@@ -1,42 +1,58 @@
 // The three shapes of a recipe: it holds something, has one result, or follows changes.
 
-import { LostError } from "./errors.js";
-import { type Update, toError } from "./messages.js";
-import type { Session } from "./session.js";
-import type { Hold } from "./types.js";
+import { LostError, OutcomeUnknownError, traced } from "./errors.js";
+import { type Held, type Update, type Verdict, toError } from "./messages.js";
+import type { Listener, Session } from "./session.js";
+import type { Hold, Subscription } from "./types.js";
 import { Stream, onAbort } from "./waiting.js";
 
 const UNCERTAIN = "the session may have expired";
 
-/** Runs `work` while a recipe holds something, and releases that on every path. */
+/** Starts a recipe, and returns the function that releases it. */
+export type Start = (listener: Listener) => (verdict: Verdict) => void;
+/** Releases before the work ends, and resolves once the servers have confirmed that. */
+type Settle = (verdict: Verdict) => Promise<void>;
+
+/** What `hold` throws if a recipe that does not wait ends without holding anything. */
+export const BUSY = Symbol("busy");
+
+/**
+ * Runs `work` while a recipe holds something, and releases that on every path. `outer` aborts the
+ * wait or the work, and `waits` only the wait.
+ */
 export async function hold<T>(
   session: Session,
   path: string,
-  spec: unknown,
-  work: (hold: Hold, data: Uint8Array) => T | Promise<T>,
+  start: Start,
+  work: (hold: Hold, held: Held, settle: Settle) => T | Promise<T>,
   outer?: AbortSignal,
+  waits: (AbortSignal | undefined)[] = [],
 ): Promise<T> {
   const controller = new AbortController();
   const { signal } = controller;
-  let held: { token: bigint; data: Uint8Array } | undefined;
+  let held: Held | undefined;
+  let failure: Error | undefined;
   let isWorking = false;
+  let hasWorked = false;
+  let isConfirmed = false;
   let hasEnded = false;
-  let wake = (): void => {};
+  const sleepers: (() => void)[] = [];
+  const wake = (): void => sleepers.splice(0).forEach((resolve) => resolve());
   const until = async (isMet: () => unknown): Promise<void> => {
-    while (!isMet()) await new Promise<void>((resolve) => (wake = resolve));
+    while (!isMet()) await new Promise<void>((resolve) => sleepers.push(resolve));
+  };
+  const abort = (reason: unknown): void => {
+    controller.abort(reason);
+    wake();
   };
   const isHeld = (): boolean => {
     if (!session.isCertain()) controller.abort(new LostError(path, UNCERTAIN));
     return !signal.aborted;
   };
 
-  const cleanups = [
-    onAbort(outer, (reason) => {
-      controller.abort(reason);
-      wake();
-    }),
-  ];
+  const cleanups = [onAbort(outer, abort)];
   try {
+    for (const wait of waits) cleanups.push(onAbort(wait, (reason) => hasWorked || abort(reason)));
     cleanups.push(
       session.listen((notice) => {
         if (notice.type === "closed") controller.abort(notice.error);
@@ -44,38 +60,55 @@ export async function hold<T>(
         wake();
       }),
     );
-    const stop = session.start(path, spec, (update) => {
+    const stop = start((update) => {
       if (update.type === "held") held = update;
-      if (update.type === "lost")
-        controller.abort(new LostError(path, "its znode or its session is gone"));
-      if (update.type === "failed") controller.abort(toError(update.error, path));
+      if (update.type === "lost") failure = new LostError(path, "its znode or its session is gone");
+      if (update.type === "failed") failure = toError(update.error, path);
+      if (failure) controller.abort(failure);
+      isConfirmed ||= update.type === "done";
       hasEnded = update.type === "ended";
       wake();
     });
+    let settled: Promise<void> | undefined;
+    const settle: Settle = (verdict) => {
+      if (settled) return Promise.reject(new TypeError("the job is already finished or set aside"));
+      if (!isWorking) return Promise.reject(new LostError(path, "it was released"));
+      isWorking = false;
+      stop(verdict);
+      settled = until(() => hasEnded).then(() => {
+        if (isConfirmed) return;
+        throw failure ?? new OutcomeUnknownError(`${path}: ${session.closed?.message}`);
+      });
+      // If the work does not await it, this call reports its failure.
+      settled.catch(() => {});
+      return settled;
+    };
 
     let result: T;
     let isDone = false;
     try {
       // After a pause, the reply that grants the hold may be too old to prove anything.
-      await until(() => signal.aborted || (held && session.isCertain()));
+      await until(() => signal.aborted || hasEnded || (held && session.isCertain()));
+      if (failure) await traced(Promise.reject(signal.reason));
       signal.throwIfAborted();
-      isWorking = true;
+      if (!held) throw BUSY;
+      isWorking = hasWorked = true;
       const isStillHeld = (): boolean => isWorking && isHeld();
       // It is registered before it starts, because the work itself may close the client.
       const working = Promise.resolve().then(() => {
         signal.throwIfAborted();
-        return work({ token: held!.token, signal, isHeld: isStillHeld }, held!.data);
+        return work({ token: held!.token, signal, isHeld: isStillHeld }, held!, settle);
       });
       session.working.add(working);
       result = await working.finally(() => session.working.delete(working));
+      if (settled) return await settled.then(() => result);
       isDone = isHeld();
     } catch (error) {
       // Node's own functions wrap the signal's reason in an `AbortError`.
       throw signal.aborted && (error as Error)?.cause === signal.reason ? signal.reason : error;
     } finally {
-      const hasWorked = isWorking;
       isWorking = false;
-      stop(isDone);
+      stop(isDone ? "finish" : "giveBack");
       // Without a server, the engine completes the release later.
       await until(() => hasEnded || !hasWorked || !session.isCertain());
     }
@@ -100,7 +133,7 @@ export function follow<T>(
 ): Stream<T> {
   const stream = new Stream<T>(signal);
   try {
-    stream.onEnd(session.listen((notice) => notice.type === "closed" && stream.close()));
+    session.bind(stream);
     stream.onEnd(
       session.start(path, spec, (update) => {
         if (update.type === "failed") return stream.fail(toError(update.error, path));
@@ -115,7 +148,9 @@ export function follow<T>(
 }
 
 /** Waits for a stream's first value, and closes it. */
-export async function first<T>(session: Session, stream: AsyncIterable<T>): Promise<T> {
-  for await (const value of stream) return value;
-  throw session.closed;
+export async function first<T>(session: Session, stream: Subscription<T>): Promise<T> {
+  const { done, value } = await traced(stream.next());
+  stream.close();
+  if (done) throw session.closed;
+  return value;
 }

@@ -1,6 +1,8 @@
 // The clock and the sockets under a client. `otterkeeper/testing` replaces them.
 
-import type { Clock } from "./types.js";
+import { integer, signalOf } from "./messages.js";
+import { socketClass } from "./node.js";
+import type { TimeoutClock } from "./types.js";
 import { abortable } from "./waiting.js";
 
 export interface Socket {
@@ -17,6 +19,8 @@ export interface Runtime {
   now(): number;
   /** Starts a timer, and returns a function that cancels it. */
   after(ms: number, callback: () => void): () => void;
+  /** Unlike a timer, it does not keep the process alive. */
+  timeout(ms: number): AbortSignal;
   seed(): bigint;
   open(url: string, listener: SocketListener): Socket;
 }
@@ -31,10 +35,12 @@ export interface WebSocketLike {
 /** `setTimeout` fires at once beyond this. */
 const LONGEST_TIMER = 2 ** 31 - 1;
 
-export function clockOf(runtime: Runtime): Clock {
+export function clockOf(runtime: Runtime): TimeoutClock {
   return {
     now: () => runtime.now(),
-    async sleep(ms, { signal } = {}) {
+    timeout: (ms) => runtime.timeout(integer("a timeout", Math.ceil(ms), 0)),
+    async sleep(ms, options) {
+      const signal = signalOf(options);
       if (!(ms >= 0)) throw new RangeError("a duration must be 0 or more milliseconds");
       do {
         let cancel = (): void => {};
@@ -67,13 +73,14 @@ function steadyClock(): () => number {
 }
 
 export async function realRuntime(create?: (url: string) => WebSocketLike): Promise<Runtime> {
-  const Platform = globalThis.WebSocket ?? (await import("ws")).WebSocket;
+  const Platform = await socketClass();
   return {
     now: steadyClock(),
     after(ms, callback) {
       const timer = setTimeout(callback, ms);
       return () => clearTimeout(timer);
     },
+    timeout: (ms) => AbortSignal.timeout(ms),
     seed: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
     open: (url, listener) =>
       adapt(create ? (create(url) as WebSocket) : new Platform(url), listener),
@@ -136,7 +143,8 @@ function adapt(socket: WebSocket & Extras, listener: SocketListener): Socket {
       if (tcp?.writableCorked === 0) {
         batched = 0;
         tcp.cork();
-        queueMicrotask(() => tcp?.uncork());
+        // Fake timers replace `queueMicrotask`.
+        void Promise.resolve().then(() => tcp?.uncork());
       }
       if (isOpen) socket.send(frame);
       else early.push(frame);

@@ -1,10 +1,10 @@
 // Drives the engine: gives it the time and what arrives, and carries out what it reports.
 
-import { ConnectionError, OutcomeUnknownError, RequestError } from "./errors.js";
+import { ConnectionError, OutcomeUnknownError, RequestError, traced } from "./errors.js";
 import { type RawEvent, type Response, type Update, toError } from "./messages.js";
 import type { Runtime, Socket } from "./runtime.js";
 import type { SessionEvent } from "./types.js";
-import { abortable } from "./waiting.js";
+import { type Stream, abortable } from "./waiting.js";
 import { type Engine, type Report, checkPath } from "./wasm/engine.js";
 
 /** Further calls wait here. A server keeps only so many replies for writes that are resent. */
@@ -20,7 +20,9 @@ export type Notice =
   | SessionEvent
   | { type: "watch"; event: RawEvent }
   | { type: "missed"; path: string }
-  | { type: "closed"; error: Error };
+  | { type: "closed"; error: Error; hasFailed: boolean };
+
+export type Listener = (update: Update) => void;
 
 interface Call {
   request: unknown;
@@ -54,10 +56,11 @@ export class Session {
   #timer?: { at: number; cancel(): void };
   #wasCertain = false;
   #isFreed = false;
+  #hasConnected = false;
   #lastId = 0;
   #calls = new Map<number, Call>();
   #backlog = new Set<Call>();
-  #recipes = new Map<number, (update: Update) => void>();
+  #recipes = new Map<number, Listener>();
   #listeners = new Set<(notice: Notice) => void>();
   #batches: Report[][] = [];
 
@@ -105,7 +108,7 @@ export class Session {
       if (isUrgent || (this.#calls.size < IN_FLIGHT && this.#backlog.size === 0)) this.#send(call);
       else this.#backlog.add(call);
     });
-    return abortable(reply, signal);
+    return abortable(traced(reply), signal);
   }
 
   /** Skips the backlog, as recipes do, so that it stays in order with their requests. */
@@ -125,33 +128,48 @@ export class Session {
     }
   }
 
-  /** Starts a recipe. Returns a function that stops it. */
-  start(
-    path: string,
-    spec: unknown,
-    listener: (update: Update) => void,
-  ): (isDone?: boolean) => void {
-    requirePath(path);
+  /** Ends a stream with the client: normally after `close()`, and otherwise with the reason. */
+  bind<T>(stream: Stream<T>): void {
+    stream.onEnd(
+      this.listen((notice) => {
+        if (notice.type !== "closed") return;
+        if (notice.hasFailed) stream.fail(notice.error);
+        else stream.close();
+      }),
+    );
+  }
+
+  /** Starts something in the engine under a new ID, whose updates go to `listener`. */
+  register(begin: (engine: Engine, id: number) => void, listener: Listener): number {
     const id = ++this.#lastId;
     this.run((engine) => {
-      engine.start(id, path, spec);
+      begin(engine, id);
       this.#recipes.set(id, listener);
     });
-    return (isDone = false) => this.run((engine) => engine.stop(id, isDone));
+    return id;
+  }
+
+  /** Starts a recipe. Returns a function that stops it. */
+  start(path: string, spec: unknown, listener: Listener): () => void {
+    requirePath(path);
+    const id = this.register((engine, id) => engine.start(id, path, spec), listener);
+    return () => this.run((engine) => engine.stop(id));
   }
 
   /** Tells everyone that the client is closing, so that holders stop before the session ends. */
-  #shutDown(error: Error): void {
+  #shutDown(error: Error, hasFailed: boolean): void {
+    if (this.closed) return;
     this.closed = error;
-    this.#notify({ type: "closed", error });
+    this.#notify({ type: "closed", error, hasFailed });
     for (const call of this.#backlog) call.reject(error);
     this.#backlog.clear();
   }
 
   /** Closes the session once all holders have stopped, or leaves it to expire after `limit`. */
-  async close(limit: number, why = "the client is closed"): Promise<void> {
+  async close(limit: number, failure?: string): Promise<void> {
+    const why = failure ?? "the client is closed";
     const isAlive = this.isCertain();
-    this.#shutDown(new ConnectionError("CLOSED", why));
+    this.#shutDown(new ConnectionError("CLOSED", why), failure !== undefined);
     await new Promise<void>((done) => {
       if (!isAlive || limit === 0) return done();
       const cancel = this.runtime.after(limit, done);
@@ -171,6 +189,7 @@ export class Session {
     this.#engine.free();
     for (const call of this.#calls.values())
       call.reject(new OutcomeUnknownError(`no reply: ${why}`));
+    for (const listener of this.#recipes.values()) listener({ type: "ended" });
   }
 
   run(input: (engine: Engine) => void): void {
@@ -238,6 +257,8 @@ export class Session {
         return this.#socket?.send(report.frame);
       case "close":
         return this.#hangUp();
+      case "fatal":
+        return void this.close(0, report.reason);
       case "done":
       case "failed": {
         const call = this.#calls.get(report.id);
@@ -256,6 +277,7 @@ export class Session {
         // A new session does not resume the previous one.
         this.#wasCertain ||= this.id !== report.session;
         this.id = report.session;
+        this.#hasConnected = true;
         return this.#notify({ ...report, server: this.#server });
       case "disconnected": {
         this.#hangUp();
@@ -305,7 +327,13 @@ export class Session {
       });
       this.#socket = socket;
     } catch (error) {
-      void this.close(0, `cannot open ${server}: ${error}`);
+      const why = `cannot open ${server}: ${error}`;
+      if (!this.#hasConnected) return void this.close(0, why);
+      // It has worked before, so the cause may pass, as when a certificate is being replaced.
+      void Promise.resolve().then(() => {
+        this.#cause = why;
+        receive(new Uint8Array());
+      });
     }
   }
 }

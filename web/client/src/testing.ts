@@ -16,6 +16,8 @@ export interface SimulateOptions {
   nodes?: number;
   /** Keeps killing and partitioning nodes, and freezing and disconnecting clients. */
   faults?: boolean;
+  /** Each fault comes after one to four times this much calm: 1,000 ms by default. */
+  faultInterval?: number;
   /** The virtual time after which the run fails: one hour by default. */
   timeLimit?: number;
 }
@@ -28,17 +30,22 @@ export async function simulate<T>(test: Test<T>, options: SimulateOptions = {}):
     seed = 1,
     nodes = 3,
     faults,
+    faultInterval = 1000,
     timeLimit = 3_600_000,
-  } = known(options, "seed nodes faults timeLimit");
+  } = known(options, "seed nodes faults faultInterval timeLimit");
   integer("seed", seed, 0, Number.MAX_SAFE_INTEGER);
   integer("nodes", nodes, 1, 9);
+  integer("faultInterval", faultInterval, 1);
   integer("timeLimit", timeLimit, 1);
   await Promise.all([load(), loadEngine()]);
   const world = new World(new Simulator(nodes, BigInt(seed)));
   const cluster = new Cluster(world, nodes);
-  if (faults) void injectFaults(cluster, world);
+  if (faults) void injectFaults(cluster, world, faultInterval);
   try {
-    return await world.run(async () => test(cluster), timeLimit);
+    const result = await world.run(async () => test(cluster), timeLimit);
+    if (faults && world.log.every((line) => line.endsWith("heal")))
+      console.warn(`seed ${seed} ended before its first fault: run longer, or lower faultInterval`);
+    return result;
   } catch (error) {
     // Test runners print an error's properties.
     throw Object.isExtensible(error)

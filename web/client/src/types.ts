@@ -79,7 +79,7 @@ export interface OperationResult {
 /** After an `overflow`, events may have been missed: read the znodes again. */
 export type WatchEvent =
   | { type: "created" | "changed" | "deleted" | "children"; path: string; zxid: bigint }
-  | { type: "overflow"; path: string };
+  | { type: "overflow"; path: string; zxid?: undefined };
 
 /** While `suspended`, the session may have expired. After `expired`, the client opens a new one. */
 export type SessionEvent =
@@ -87,7 +87,7 @@ export type SessionEvent =
   | { type: "disconnected"; server: string; reason: string }
   | { type: "suspended" | "resumed" | "expired" };
 
-/** It ends with `break`, `close()` or its client, and throws if its signal aborts. */
+/** It ends with `break` or `close()`, and throws if its signal aborts or its client fails. */
 export interface Subscription<T> extends AsyncIterableIterator<T> {
   close(): void;
 }
@@ -102,11 +102,50 @@ export interface Hold {
   readonly isHeld: () => boolean;
 }
 
+/** A lock or a leadership. */
+export interface LockHold extends Hold {
+  /** The holder's znode, which exists for as long as it holds the lock. */
+  readonly znode: string;
+  /** Applies all operations if this is still the holder, and rejects with a `LostError` if not. */
+  readonly transaction: (operations: Operation[]) => Promise<OperationResult[]>;
+}
+
+/** A taken queue entry. */
+export interface Job extends Hold, Value {
+  /** The entry's name, which is unique in its queue and stays the same between attempts. */
+  readonly name: string;
+  /** Deletes the entry now, even if `signal` has aborted. Rejects if the claim is gone. */
+  readonly finish: () => Promise<void>;
+  /** Moves the entry to the queue `failed` under its own, so that the entries behind it run. */
+  readonly setAside: () => Promise<void>;
+}
+
 export interface HoldOptions {
   /** Stops the wait, or aborts the hold's own signal. */
   signal?: AbortSignal;
   /** Tells operators who the holder is. */
   name?: string;
+}
+
+export interface WaitOptions extends HoldOptions {
+  /** Stops the wait, but has no effect once the callback runs. */
+  waitSignal?: AbortSignal;
+}
+
+export interface LockOptions extends WaitOptions {
+  /** Excludes only holders that are not shared. */
+  shared?: boolean;
+  /** Lets the servers delete the path once it is unused. Not for locks that kazoo shares. */
+  temporary?: boolean;
+}
+
+/** The result of `tryLock`. */
+export type Attempt<T> = { acquired: true; value: T } | { acquired: false; value?: undefined };
+
+export interface Leader {
+  /** The `name` that it passed to `elect`. */
+  readonly name: string;
+  readonly token: bigint;
 }
 
 export interface Member extends Value {
@@ -125,4 +164,9 @@ export interface Clock {
   /** Close to `Date.now()`, but it never goes back. */
   now(): number;
   sleep(ms: number, options?: Abortable): Promise<void>;
+}
+
+export interface TimeoutClock extends Clock {
+  /** Like `AbortSignal.timeout`, by this clock. */
+  timeout(ms: number): AbortSignal;
 }

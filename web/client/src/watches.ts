@@ -60,6 +60,7 @@ export class Watches {
         },
       );
     };
+    this.session.bind(stream);
     stream.onEnd(() => (isOpen = false));
     stream.onEnd(
       this.session.listen((notice) => {
@@ -70,7 +71,6 @@ export class Watches {
         } else if (notice.type === "expired") isLost = true;
         else if (notice.type === "connected" && isLost) restore();
         else if (notice.type === "missed" && notice.path === path) restore();
-        else if (notice.type === "closed") stream.close();
       }),
     );
     stream.onEnd(this.retain(path, mode));

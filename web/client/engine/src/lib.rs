@@ -11,7 +11,8 @@ use litemap::LiteMap;
 use otterkeeper_protocol::base::rng::Rng;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::recipe::{Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
+use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict, detect_data_loss, failure};
+use otterkeeper_protocol::recipe::{Out, Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
 use otterkeeper_protocol::request::{Acl, Error, Reply, Request};
 use otterkeeper_protocol::service::path;
 use otterkeeper_protocol::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
@@ -34,6 +35,8 @@ enum Caller {
 pub struct Engine {
     client: Client,
     now: Time,
+    /// When the listings of queues were last refreshed.
+    refreshed: Time,
     link: u64,
     rng: Rng,
     protection: Protection,
@@ -71,8 +74,11 @@ impl Engine {
             ..ClientConfig::new(servers)
         };
         let acl: Option<Vec<Acl>> = from_value(acl)?;
+        let mut client = Client::new(config, seed, Time(0));
+        detect_data_loss(&mut client);
         Ok(Self {
-            client: Client::new(config, seed, Time(0)),
+            client,
+            refreshed: Time(0),
             now: Time(0),
             link: 0,
             rng: Rng::stream(seed, 1),
@@ -103,6 +109,12 @@ impl Engine {
 
     pub fn wake(&mut self) {
         self.input(Input::Wake);
+        if self.now >= self.refreshed + Dispatcher::REFRESH {
+            self.refreshed = self.now;
+            for id in Vec::from_iter(self.recipes.keys().copied()) {
+                self.dispatch(id, |dispatcher, _| dispatcher.refresh());
+            }
+        }
     }
 
     pub fn ping(&mut self) {
@@ -165,14 +177,35 @@ impl Engine {
         Ok(())
     }
 
-    pub fn stop(&mut self, id: f64, is_done: bool) {
-        self.drive(id as u64, |runner, out| {
-            runner.send(|recipe, out| recipe.stop(is_done, out), out)
+    pub fn stop(&mut self, id: f64) {
+        self.drive(id as u64, |runner, out| runner.send(AnyRecipe::stop, out));
+    }
+
+    /// Adds a worker to a started queue.
+    pub fn take(&mut self, queue: f64, id: f64, name: &str) {
+        self.dispatch(queue as u64, |dispatcher, _| {
+            dispatcher.take(id as u64, name)
+        });
+    }
+
+    pub fn release(&mut self, queue: f64, id: f64, verdict: &str) {
+        let verdict = match verdict {
+            "finish" => Verdict::Finish,
+            "setAside" => Verdict::SetAside,
+            _ => Verdict::GiveBack,
+        };
+        self.dispatch(queue as u64, |dispatcher, out| {
+            dispatcher.release(id as u64, verdict, out)
         });
     }
 
     /// Lets the recipes react to the last input, and returns what JavaScript must do.
     pub fn reports(&mut self) -> Result<JsValue, JsValue> {
+        if let Some(reason) = failure(&self.client) {
+            // Waiting calls get this reason instead of their own outcomes.
+            self.outputs.clear();
+            self.reports.push(Report::Fatal { reason });
+        }
         while let Some(output) = self.outputs.pop_front() {
             let report = match output {
                 Output::Open { link, server } => {
@@ -253,6 +286,16 @@ impl Engine {
         })
     }
 
+    fn dispatch(
+        &mut self,
+        id: u64,
+        command: impl FnOnce(&mut Dispatcher, &mut Out<(u64, JobEvent)>),
+    ) {
+        self.drive(id, |runner, out| {
+            runner.send(|recipe, out| recipe.dispatch(command, out), out)
+        });
+    }
+
     fn drive(
         &mut self,
         id: u64,
@@ -264,6 +307,11 @@ impl Engine {
         let mut out = RunnerOutput::default();
         runner.protection.clone_from(&self.protection);
         act(runner, &mut out);
+        runner.send(
+            |recipe, out| recipe.dispatch(Dispatcher::flush, out),
+            &mut out,
+        );
+        let (znode, refusal) = (runner.recipe().held_znode(), runner.recipe().refusal());
         if runner.recipe().standing() == RecipeStatus::Idle {
             out.events.push(Update::Ended);
         }
@@ -277,16 +325,26 @@ impl Engine {
         for (call, request) in out.requests {
             self.ask(Caller::Recipe(id, call), request);
         }
-        for mut update in out.events {
-            match (&mut update, self.hidden_acls.remove(&id)) {
+        for update in out.events {
+            let (receiver, mut update) = match update {
+                Update::Worker { id, update } => (id, *update),
+                update => (id, update),
+            };
+            let ends_worker = receiver != id && !matches!(update, Update::Held { .. });
+            let cause = self.hidden_acls.remove(&id).or(refusal.map(String::from));
+            match (&mut update, cause) {
                 (Update::Failed { error }, Some(why)) => error.message = why,
+                (Update::Held { name, .. }, _) if let Some(path) = &znode => name.clone_from(path),
                 (Update::Ended, _) => drop(self.recipes.remove(&id)),
                 _ => {}
             }
-            self.reports.push(Report::Recipe {
-                id: id as f64,
-                update,
-            });
+            let id = receiver as f64;
+            for update in [update]
+                .into_iter()
+                .chain(ends_worker.then_some(Update::Ended))
+            {
+                self.reports.push(Report::Recipe { id, update });
+            }
         }
     }
 }

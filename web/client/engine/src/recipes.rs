@@ -2,9 +2,12 @@
 
 use bytes::Bytes;
 use otterkeeper_protocol::client::Event;
+use otterkeeper_protocol::internal::{
+    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subtree, SubtreeEvent, refusal,
+};
 use otterkeeper_protocol::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
-use otterkeeper_protocol::recipe::queue::{Consumer, ConsumerEvent, Producer, ProducerEvent};
+use otterkeeper_protocol::recipe::queue::{Producer, ProducerEvent};
 use otterkeeper_protocol::recipe::settings::{self, Reader, SettingsEvent, Writer, Written};
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
 use otterkeeper_protocol::request::Error;
@@ -17,6 +20,8 @@ use crate::report::Update;
 pub(crate) enum Spec {
     Lock {
         shared: bool,
+        temporary: bool,
+        waits: bool,
         name: String,
     },
     Join {
@@ -27,9 +32,11 @@ pub(crate) enum Spec {
         priority: u16,
         data: Bytes,
     },
-    Take {
-        name: String,
-    },
+    Queue,
+    Leader,
+    WatchLeader,
+    EnsurePath,
+    DeleteTree,
     Config,
     Update {
         version: Option<i32>,
@@ -42,7 +49,9 @@ pub(crate) enum AnyRecipe {
     Member(Member),
     Group(GroupWatcher),
     Producer(Producer),
-    Consumer(Consumer),
+    Queue(Dispatcher),
+    Leader(LeaderWatcher),
+    Subtree(Subtree),
     Reader(Reader),
     Writer(Writer),
 }
@@ -54,7 +63,9 @@ macro_rules! each {
             AnyRecipe::Member($it) => $body,
             AnyRecipe::Group($it) => $body,
             AnyRecipe::Producer($it) => $body,
-            AnyRecipe::Consumer($it) => $body,
+            AnyRecipe::Queue($it) => $body,
+            AnyRecipe::Leader($it) => $body,
+            AnyRecipe::Subtree($it) => $body,
             AnyRecipe::Reader($it) => $body,
             AnyRecipe::Writer($it) => $body,
         }
@@ -64,18 +75,22 @@ macro_rules! each {
 impl AnyRecipe {
     pub(crate) fn new(path: &str, spec: &Spec, unique: u128) -> Self {
         match spec {
-            Spec::Lock { shared, name } => {
+            Spec::Lock {
+                shared,
+                temporary,
+                name,
+                ..
+            } => {
                 let kind = if *shared { Kind::Read } else { Kind::Exclusive };
-                Self::Lock(Lock::new(path, kind, unique, name.clone().into()))
+                Self::Lock(Lock::new(path, kind, unique, name.clone().into()).temporary(*temporary))
             }
             Spec::Join { data } => Self::Member(Member::new(path, unique, data.clone())),
             Spec::Members => Self::Group(GroupWatcher::new(path)),
             Spec::Put { .. } => Self::Producer(Producer::new(path)),
-            Spec::Take { name } => {
-                let mut consumer = Consumer::new(path, name);
-                consumer.identify(unique);
-                Self::Consumer(consumer)
-            }
+            Spec::Queue => Self::Queue(Dispatcher::new(path, unique)),
+            Spec::Leader => Self::Leader(LeaderWatcher::new(path, false)),
+            Spec::WatchLeader => Self::Leader(LeaderWatcher::new(path, true)),
+            Spec::EnsurePath | Spec::DeleteTree => Self::Subtree(Subtree::new(path)),
             Spec::Config => Self::Reader(Reader::new(path)),
             Spec::Update { .. } => Self::Writer(Writer::new(path, unique)),
         }
@@ -83,10 +98,16 @@ impl AnyRecipe {
 
     pub(crate) fn start(&mut self, spec: Spec, out: &mut Out<Update>) {
         match (self, spec) {
+            (Self::Lock(it), Spec::Lock { waits: false, .. }) => {
+                translated(out, |out| it.try_acquire(out))
+            }
             (Self::Lock(it), _) => translated(out, |out| it.acquire(out)),
             (Self::Member(it), _) => translated(out, |out| it.join(out)),
             (Self::Group(it), _) => translated(out, |out| it.call(out)),
-            (Self::Consumer(it), _) => translated(out, |out| it.take(out)),
+            (Self::Queue(_), _) => {}
+            (Self::Leader(it), _) => translated(out, |out| it.start(out)),
+            (Self::Subtree(it), Spec::DeleteTree) => translated(out, |out| it.delete(out)),
+            (Self::Subtree(it), _) => translated(out, |out| it.create(out)),
             (Self::Reader(it), _) => translated(out, |out| it.read(out)),
             (Self::Producer(it), Spec::Put { priority, data }) => {
                 translated(out, |out| it.put(priority, data, out))
@@ -103,13 +124,30 @@ impl AnyRecipe {
         }
     }
 
-    /// Releases what the recipe holds or waits for. A queue entry is deleted if it `is_done`.
-    pub(crate) fn stop(&mut self, is_done: bool, out: &mut Out<Update>) {
+    /// Gives a command to a queue's dispatcher. Other recipes ignore it.
+    pub(crate) fn dispatch(
+        &mut self,
+        command: impl FnOnce(&mut Dispatcher, &mut Out<(u64, JobEvent)>),
+        out: &mut Out<Update>,
+    ) {
+        if let Self::Queue(it) = self {
+            translated(out, |out| command(it, out));
+        }
+    }
+
+    /// Why the recipe has failed, if the server was not the cause.
+    pub(crate) fn refusal(&self) -> Option<&'static str> {
+        let Self::Writer(writer) = self else {
+            return None;
+        };
+        refusal(writer)
+    }
+
+    /// Releases what the recipe holds or waits for.
+    pub(crate) fn stop(&mut self, out: &mut Out<Update>) {
         match self {
             Self::Lock(it) => translated(out, |out| it.release(out)),
             Self::Member(it) => translated(out, |out| it.leave(out)),
-            Self::Consumer(it) if is_done => translated(out, |out| it.finish(out)),
-            Self::Consumer(it) => translated(out, |out| it.give_back(out)),
             _ => out.told.push(Update::Ended),
         }
     }
@@ -154,6 +192,7 @@ impl Translate for LockEvent {
             Self::Acquired { token } => Some(Update::Held {
                 token,
                 data: Bytes::new(),
+                name: String::new(),
             }),
             Self::Lost => Some(Update::Lost),
             Self::Failed(error) => Some(error.into()),
@@ -168,6 +207,7 @@ impl Translate for MemberEvent {
             Self::Joined { token } => Some(Update::Held {
                 token,
                 data: Bytes::new(),
+                name: String::new(),
             }),
             Self::Lost => Some(Update::Lost),
             Self::Failed(error) => Some(error.into()),
@@ -176,14 +216,41 @@ impl Translate for MemberEvent {
     }
 }
 
-impl Translate for ConsumerEvent {
+impl Translate for (u64, JobEvent) {
+    fn translate(self) -> Option<Update> {
+        let update = match self.1 {
+            JobEvent::Taken { name, value, token } => Update::Held {
+                token,
+                data: value,
+                name,
+            },
+            JobEvent::Suspended => return None,
+            JobEvent::Done => Update::Done,
+            JobEvent::Lost => Update::Lost,
+            JobEvent::Failed(error, path) => Update::failed_at(error, path),
+        };
+        Some(Update::Worker {
+            id: self.0,
+            update: Box::new(update),
+        })
+    }
+}
+
+impl Translate for LeaderEvent {
     fn translate(self) -> Option<Update> {
         match self {
-            Self::Taken { token, value, .. } => Some(Update::Held { token, data: value }),
-            Self::Lost => Some(Update::Lost),
-            Self::Failed(error) => Some(error.into()),
-            Self::Suspended | Self::Resumed | Self::Finished | Self::GivenBack => None,
+            Ok(leader) => GroupEvent::Present(leader.into_iter().collect()).translate(),
+            Err(error) => Some(error.into()),
         }
+    }
+}
+
+impl Translate for SubtreeEvent {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Ok(()) => Update::Done,
+            Err((error, path)) => Update::failed_at(error, path),
+        })
     }
 }
 

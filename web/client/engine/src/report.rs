@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};
 use otterkeeper_protocol::client::Outcome;
+use otterkeeper_protocol::internal::first_failure;
 use otterkeeper_protocol::request::{Error, Response, WatchEvent};
 use serde::Serialize;
 
@@ -16,6 +17,7 @@ pub(crate) enum Report {
     Connected { server: u32, session: SessionId },
     Disconnected { reason: Option<String> },
     Expired,
+    Fatal { reason: &'static str },
     Watch { event: WatchEvent },
     Missed { path: String },
     Done { id: f64, response: Response },
@@ -30,7 +32,16 @@ pub(crate) enum Update {
     Held {
         token: Index,
         data: Bytes,
+        /// The name of a queue's entry, or the path of a lock's znode.
+        name: String,
     },
+    /// News of one worker of a queue, which is reported under that worker's ID.
+    #[serde(skip)]
+    Worker {
+        id: u64,
+        update: Box<Self>,
+    },
+    Done,
     Lost,
     Stored {
         name: String,
@@ -58,6 +69,8 @@ pub(crate) struct Failure {
     pub(crate) message: String,
     /// The operation that made a transaction fail.
     index: Option<u32>,
+    /// The znode that was refused, if it is not the one that the call named.
+    path: Option<String>,
 }
 
 impl From<Error> for Failure {
@@ -66,6 +79,7 @@ impl From<Error> for Failure {
             code: error.name(),
             message: error.to_string(),
             index: None,
+            path: None,
         }
     }
 }
@@ -78,11 +92,28 @@ impl From<Error> for Update {
     }
 }
 
+impl Update {
+    pub(crate) fn failed_at(error: Error, path: String) -> Self {
+        let error = Failure {
+            path: Some(path),
+            ..error.into()
+        };
+        Self::Failed { error }
+    }
+}
+
 impl Report {
     pub(crate) fn of_call(id: f64, outcome: Outcome) -> Self {
         let error = match outcome {
             Outcome::Answered(reply) => match reply.result {
-                Ok(Response::Multi(results)) if let Some(error) = first_failure(&results) => error,
+                Ok(Response::Multi(results))
+                    if let Some((index, error)) = first_failure(&results) =>
+                {
+                    Failure {
+                        index: Some(index as u32),
+                        ..error.into()
+                    }
+                }
                 Ok(response) => return Self::Done { id, response },
                 Err(error) => error.into(),
             },
@@ -94,17 +125,4 @@ impl Report {
         };
         Self::Failed { id, error }
     }
-}
-
-fn first_failure(results: &[Result<Response, Error>]) -> Option<Failure> {
-    results
-        .iter()
-        .zip(0..)
-        .find_map(|(result, index)| match *result {
-            Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
-            Err(error) => Some(Failure {
-                index: Some(index),
-                ..error.into()
-            }),
-        })
 }

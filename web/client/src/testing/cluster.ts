@@ -4,14 +4,14 @@ import { Client } from "../client.js";
 import { type ConnectOptions, connect } from "../connect.js";
 import { integer } from "../messages.js";
 import { clockOf } from "../runtime.js";
-import type { Clock } from "../types.js";
+import type { TimeoutClock } from "../types.js";
 import { Process, type World } from "./world.js";
 
 const POLL = 20;
 
 export class Cluster {
   /** Virtual time. Unlike a client's clock, it keeps running while that client is frozen. */
-  readonly clock: Clock;
+  readonly clock: TimeoutClock;
   /** The nodes' IDs, from 1. */
   readonly nodes: readonly number[];
   #world: World;

@@ -3,12 +3,11 @@
 import type { Cluster } from "./cluster.js";
 import type { World } from "./world.js";
 
-/** Time for the test to connect, and for the cluster to recover between faults. */
-const CALM = 1000;
 /** Longer than a session of 30 s survives. */
 const LONGEST = 60_000;
 
-export async function injectFaults(cluster: Cluster, world: World): Promise<never> {
+/** `calm` is the least time for the test to connect, and for the cluster to recover. */
+export async function injectFaults(cluster: Cluster, world: World, calm: number): Promise<never> {
   const pick = <T>(items: readonly T[]): T => items[Math.floor(cluster.random() * items.length)]!;
   const harmClient = (fault: string, part: "cpu" | "network") => (): void => {
     if (world.processes.length === 0) return;
@@ -26,7 +25,7 @@ export async function injectFaults(cluster: Cluster, world: World): Promise<neve
     harmClient("disconnect", "network"),
   ];
   for (;;) {
-    await cluster.advance(CALM * (1 + 3 * cluster.random()));
+    await cluster.advance(calm * (1 + 3 * cluster.random()));
     await pick(faults)();
     // Most faults are short.
     await cluster.advance(LONGEST * cluster.random() ** 3);

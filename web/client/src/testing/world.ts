@@ -1,13 +1,17 @@
 // Virtual time, and the clients' fake sockets and timers.
 
+import { isNode, process } from "../node.js";
 import type { Runtime, Socket, SocketListener } from "../runtime.js";
 import type { Simulator } from "../wasm/simulator.js";
 
-type Timers = { setImmediate(callback: (value?: unknown) => void): void };
-declare const process: { getBuiltinModule(name: "node:timers"): Timers };
+/** Unlike a stream of messages, this lets I/O through. Fake timers leave the builtin alone. */
+const immediate = process?.getBuiltinModule?.("node:timers").setImmediate;
+/** For how many turns of the event loop time stands still for files: a few seconds. */
+const FILE_TURNS = 1_000_000;
 
-/** Deno delivers messages between promise callbacks, so it needs another way to wait for them. */
-const immediate = "Deno" in globalThis && process.getBuiltinModule("node:timers").setImmediate;
+function isUsingFiles(): boolean {
+  return isNode && !!process?.getActiveResourcesInfo?.().some((it) => /^FSReq|CloseReq$/.test(it));
+}
 
 export class World {
   /** The faults so far, each with its time. */
@@ -27,6 +31,10 @@ export class World {
   get simulator(): Simulator {
     if (!this.#simulator) throw new Error("the simulation has ended");
     return this.#simulator;
+  }
+
+  get hasEnded(): boolean {
+    return !this.#simulator;
   }
 
   note(fault: string): void {
@@ -57,7 +65,12 @@ export class World {
     });
     void result.catch(() => {}).then(() => (isRunning = false));
     try {
-      for (await settle(); isRunning; await settle()) this.#step();
+      let turns = 0;
+      for (await settle(); isRunning; await settle()) {
+        turns = isUsingFiles() ? turns + 1 : 0;
+        // A read from a pipe may never end.
+        if (turns === 0 || turns > FILE_TURNS) this.#step();
+      }
       return await result;
     } finally {
       port1.close();
@@ -82,6 +95,7 @@ export class Gate {
   constructor(readonly world: World) {}
 
   pass(task: () => void): void {
+    if (this.world.hasEnded) return;
     if (this.#isShut || this.#held.length > 0) this.#held.push(task);
     else task();
   }
@@ -119,7 +133,14 @@ export class Process implements Runtime {
   }
 
   now(): number {
-    return this.world.simulator.now();
+    // After the run, no session is certain, so that `close()` returns at once.
+    return this.world.hasEnded ? Infinity : this.world.simulator.now();
+  }
+
+  timeout(ms: number): AbortSignal {
+    const controller = new AbortController();
+    this.after(ms, () => controller.abort(new DOMException("signal timed out", "TimeoutError")));
+    return controller.signal;
   }
 
   seed(): bigint {

@@ -1,6 +1,6 @@
 // The module that the build makes from the `engine` crate.
 
-import type { Failure, RawAcl, RawEvent, Response, Update } from "../messages.js";
+import type { Failure, RawAcl, RawEvent, Response, Update, Verdict } from "../messages.js";
 
 export type Report =
   | { type: "open"; server: number }
@@ -8,6 +8,7 @@ export type Report =
   | { type: "close" | "expired" }
   | { type: "connected"; server: number; session: bigint }
   | { type: "disconnected"; reason?: string }
+  | { type: "fatal"; reason: string }
   | { type: "watch"; event: RawEvent }
   | { type: "missed"; path: string }
   | { type: "done"; id: number; response: Response }
@@ -28,7 +29,9 @@ export class Engine {
   call(id: number, request: unknown): void;
   receive(frame: Uint8Array): void;
   start(id: number, path: string, spec: unknown): void;
-  stop(id: number, isDone: boolean): void;
+  stop(id: number): void;
+  take(queue: number, id: number, name: string): void;
+  release(queue: number, id: number, verdict: Verdict): void;
   reports(): Report[];
   free(): void;
 }
