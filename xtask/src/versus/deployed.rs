@@ -36,7 +36,7 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
 }
 
 /// A folder in memory, and the library that slows its syncs.
-fn setup(args: &Args) -> Result<Setup> {
+pub(super) fn setup(args: &Args) -> Result<Setup> {
     Ok(Setup {
         folder: Path::new("/dev/shm").join(format!("otterkeeper-versus-{}", std::process::id())),
         library: Some(crate::server::faulty_disk()?),

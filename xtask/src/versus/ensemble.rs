@@ -172,10 +172,7 @@ impl Ensemble {
     pub(super) fn elections(&self) -> Result<u64> {
         let leader = self.leader()?;
         let number = match self.kind {
-            Kind::ZooKeeper => word(&self.members[leader].zk, "srvr")
-                .lines()
-                .find_map(|line| u64::from_str_radix(line.strip_prefix("Zxid: 0x")?, 16).ok())
-                .map(|zxid| zxid >> 32),
+            Kind::ZooKeeper => Some(self.zxid()? >> 32),
             Kind::Otterkeeper => {
                 let status = fetch(self.http(leader), "/api/v1/status")?;
                 let status: serde_json::Value = serde_json::from_str(&status)?;
@@ -183,6 +180,14 @@ impl Ensemble {
             }
         };
         number.context("the leader did not report its term")
+    }
+
+    /// The leader's last zxid, which counts the entries of its log.
+    pub(super) fn zxid(&self) -> Result<u64> {
+        word(&self.members[self.leader()?].zk, "srvr")
+            .lines()
+            .find_map(|line| u64::from_str_radix(line.strip_prefix("Zxid: 0x")?, 16).ok())
+            .context("the leader did not report its zxid")
     }
 
     /// The member that says that it leads.
