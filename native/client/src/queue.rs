@@ -1,6 +1,7 @@
 //! Priority queues: adding entries, and guards for the taken ones.
 
-pub(crate) mod dispatch;
+mod dispatch;
+pub(crate) mod registry;
 
 use core::time::Duration;
 

@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use crate::dial::{NoConnection, Tls};
 use crate::link::{Arrival, Link};
 use crate::platform::steady_time;
-use crate::queue::dispatch::Queues;
+use crate::queue::registry::Queues;
 
 /// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least this often, and learns
 /// soon afterwards that its session is over.

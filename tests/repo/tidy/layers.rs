@@ -37,7 +37,7 @@ const ROOMS: &[(&str, &str)] = &[
     // Which cluster a server belongs to. It sees its node through the view.
     ("lifecycle", "base config members raft::halt node"),
     // What only our own crates need.
-    ("internal", "base request client node wire::snapshot"),
+    ("internal", "base request client recipe node wire::snapshot"),
     // Records of what a node did, as values and as bytes.
     ("trace", "base config node wire"),
     ("trace::wire", "base config request members raft::message node wire trace"),

@@ -74,7 +74,7 @@ struct Worker {
     /// The entry's value, once the worker has received it.
     value: Option<Bytes>,
     verdict: Option<Verdict>,
-    /// Whether the verdict may have been carried out already.
+    /// Whether the outcome of its last write is unknown.
     is_in_doubt: bool,
     /// What to report once the claim has been given back.
     failure: Option<JobEvent>,
@@ -271,7 +271,8 @@ impl Dispatcher {
         let mut ops = Vec::new();
         for (id, name) in ids.iter().zip(names) {
             let worker = &mut self.workers[id];
-            (worker.entry, worker.is_verified) = (Some(name.clone()), false);
+            worker.entry = Some(name.clone());
+            (worker.is_verified, worker.is_in_doubt) = (false, true);
             // Another client may have finished the entry, which also deletes its claim.
             let path = join(&self.entries, name);
             ops.push(Op::Check { path, version: -1 });

@@ -1,7 +1,7 @@
 //! The background task that serves all of a client's workers on one queue.
 
 use core::time::Duration;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict};
 use otterkeeper_protocol::request::{Request, WatchKind};
@@ -9,29 +9,13 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::yield_now;
 use tokio::time::{Instant, interval, sleep_until};
 
+use super::registry::Command;
 use crate::client::Client;
 use crate::running::{Running, unique};
 use crate::task::without_reply;
 
 /// How long the listing and the watch outlive the last worker, who usually comes right back.
 const LINGER: Duration = Duration::from_secs(1);
-
-/// The queues that a client takes from.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct Queues {
-    tasks: HashMap<String, UnboundedSender<Command>>,
-    last_worker: u64,
-    is_draining: bool,
-    /// The paths of the program's own recursive watches, which a task must not remove.
-    pub(crate) watched: HashSet<String>,
-}
-
-#[derive(Debug)]
-enum Command {
-    Take(u64, String, UnboundedSender<JobEvent>),
-    Release(u64, Verdict),
-    Drain,
-}
 
 /// One call of `take`, from its wait to the end of its job. Dropping it gives the entry back.
 #[derive(Debug)]

@@ -1,12 +1,11 @@
 //! A client gives up on its cluster only with proof that data is missing.
 
 use super::*;
-use crate::internal::{detect_data_loss, failure};
 
 /// Lets the first servers say that they are behind, and the others be down, until a probe is sent.
 fn probing(behind: u32) -> Option<(Bench, u64)> {
     let mut bench = Bench::attached();
-    detect_data_loss(&mut bench.client);
+    bench.client.data_loss.is_checked = true;
     for _ in 0..100 {
         let reason = (bench.client.server < behind).then_some(CloseReason::Behind);
         let link = bench.client.link;
@@ -37,7 +36,7 @@ fn only_a_new_session_with_a_lower_zxid_closes_the_client() {
             read_only: false,
         };
         bench.answer(tag, zxid, Ok(connected));
-        assert_eq!(failure(&bench.client).is_some(), is_lost);
+        assert_eq!(bench.client.data_loss.is_proved, is_lost);
         assert_eq!(bench.client.is_gone(), is_lost);
         assert_eq!(bench.client.session(), SessionId(session));
     }

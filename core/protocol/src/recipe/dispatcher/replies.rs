@@ -44,7 +44,10 @@ impl Dispatcher {
             }
             (Step::Claiming(ids), Answer::Yes(Response::Multi(results))) => {
                 if let Some((index, error)) = first_failure(results) {
-                    self.claim_failed(&ids, index, error, out);
+                    return self.claim_failed(&ids, index, error, out);
+                }
+                for id in &ids {
+                    self.workers[id].is_in_doubt = false;
                 }
             }
             (Step::Claiming(ids), Answer::No(error)) => {
@@ -139,6 +142,11 @@ impl Dispatcher {
                 if stat.ephemeral_owner == self.session && data.as_ref() == Some(&worker.label) =>
             {
                 stat.czxid
+            }
+            // Its own ACL hides the claim that it has just made, which must not block the entry.
+            Err(Error::NoAuth) if worker.value.is_none() && !worker.is_in_doubt => {
+                worker.is_verified = true;
+                return self.fail(&[id], Error::NoAuth, join(&self.taken, &name), out);
             }
             Err(error) if *error != Error::NoNode => {
                 return self.end(id, JobEvent::Failed(*error, join(&self.taken, &name)), out);
