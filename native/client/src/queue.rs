@@ -151,7 +151,7 @@ impl EntryGuard {
         self.release(Verdict::Finish).await
     }
 
-    /// Moves the entry to the queue `failed` under this one, so that the entries behind it run.
+    /// Moves the entry to the queue `failed` under this one, so that it blocks no other job.
     /// Returns `false` if it was lost first.
     ///
     /// # Errors

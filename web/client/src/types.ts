@@ -116,7 +116,7 @@ export interface Job extends Hold, Value {
   readonly name: string;
   /** Deletes the entry now, even if `signal` has aborted. Rejects if the claim is gone. */
   readonly finish: () => Promise<void>;
-  /** Moves the entry to the queue `failed` under its own, so that the entries behind it run. */
+  /** Moves the entry to the queue `failed` under its own, so that it blocks no other job. */
   readonly setAside: () => Promise<void>;
 }
 
