@@ -60,6 +60,17 @@ fn fifty_workers_need_at_most_two_log_entries_per_job_and_leave_no_watch() {
 }
 
 #[test]
+fn jobs_that_are_taken_together_have_tokens_of_their_own() {
+    let cluster = Cluster::start(1);
+    run(async {
+        let client = connect(&cluster).await;
+        fill(&client, 100).await;
+        let jobs = try_join_all((0..100).map(|_| client.take("/q", ""))).await;
+        assert!(jobs.unwrap().is_sorted_by(|a, b| a.token() < b.token()));
+    });
+}
+
+#[test]
 fn a_job_is_set_aside_and_the_programs_own_watch_stays() {
     let cluster = Cluster::start(1);
     run(async {

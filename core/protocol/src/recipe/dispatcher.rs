@@ -1,8 +1,9 @@
 //! Hands out the entries of a [queue](super::queue) to all the workers of one client.
 //!
 //! Workers that each listed the queue would race for the same entry. The dispatcher keeps one
-//! listing instead, and claims or finishes the entries of many workers in one transaction.
+//! listing instead, pipelines the workers' claims, and finishes their entries in one transaction.
 
+mod claims;
 mod listing;
 mod replies;
 
@@ -13,6 +14,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use litemap::LiteMap;
 
+use self::claims::Claims;
 use self::listing::{Listing, PAGE};
 use super::ensure::Ensure;
 use super::requests::{delete, join, read};
@@ -88,7 +90,7 @@ enum Step {
     ListingClaims,
     ListingEntries,
     Ensuring(Ensure, String, Vec<u64>),
-    Claiming(Vec<u64>),
+    Claiming(Claims),
     Verifying(Vec<u64>),
     /// Has the worker and the parent znode of each operation.
     Releasing(Vec<(u64, String)>),
@@ -183,7 +185,7 @@ impl Dispatcher {
             .or_else(|| self.verify(limit))
             .or_else(|| self.carry_out_verdicts(limit))
             .or_else(|| self.discard_orphan())
-            .or_else(|| self.claim(limit));
+            .or_else(|| self.claim(limit, out));
         if let Some((request, step)) = next {
             out.ask(request);
             self.step = step;
@@ -248,7 +250,8 @@ impl Dispatcher {
         Some((delete(path), Step::Discarding))
     }
 
-    fn claim(&mut self, limit: usize) -> Option<(Request, Step)> {
+    /// Sends all claims but the last one, which it returns.
+    fn claim(&mut self, limit: usize, out: &mut Events) -> Option<(Request, Step)> {
         let mut ids = self.select(limit, |it| it.entry.is_none());
         if ids.is_empty() {
             return None;
@@ -268,18 +271,21 @@ impl Dispatcher {
             return Some((Request::List(page), Step::ListingEntries));
         }
         ids.truncate(names.len());
-        let mut ops = Vec::new();
+        let mut requests = Vec::new();
         for (id, name) in ids.iter().zip(names) {
             let worker = &mut self.workers[id];
             worker.entry = Some(name.clone());
             (worker.is_verified, worker.is_in_doubt) = (false, true);
             // Another client may have finished the entry, which also deletes its claim.
             let path = join(&self.entries, name);
-            ops.push(Op::Check { path, version: -1 });
+            let check = Op::Check { path, version: -1 };
             let (path, label) = (join(&self.taken, name), worker.label.clone());
-            ops.push(Op::create(path, Some(label), CreateMode::Ephemeral));
+            let create = Op::create(path, Some(label), CreateMode::Ephemeral);
+            requests.push(Request::Multi([check, create].into()));
         }
-        (!ops.is_empty()).then_some((Request::Multi(ops), Step::Claiming(ids)))
+        let last = requests.pop()?;
+        out.requests.extend(requests);
+        Some((last, Step::Claiming(Claims::new(ids))))
     }
 
     fn end(&mut self, id: u64, event: JobEvent, out: &mut Events) {

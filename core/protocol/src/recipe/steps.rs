@@ -10,7 +10,7 @@ use crate::request::{Request, WatchEvent};
 /// The output of a recipe: requests to send, and events for the application.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Out<T> {
-    /// Requests to send. A recipe has at most one request in flight.
+    /// Requests to send. Each public recipe has at most one request in flight.
     pub requests: Vec<Request>,
     /// The recipe's events, in order.
     pub told: Vec<T>,

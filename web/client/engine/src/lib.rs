@@ -307,10 +307,14 @@ impl Engine {
         let mut out = RunnerOutput::default();
         runner.protection.clone_from(&self.protection);
         act(runner, &mut out);
-        runner.send(
-            |recipe, out| recipe.dispatch(Dispatcher::flush, out),
-            &mut out,
-        );
+        // Any command makes a holder's runner retry its watch. While the session is ending, the
+        // client refuses that at once, which would loop forever.
+        if matches!(runner.recipe(), AnyRecipe::Queue(_)) {
+            runner.send(
+                |recipe, out| recipe.dispatch(Dispatcher::flush, out),
+                &mut out,
+            );
+        }
         let (znode, refusal) = (runner.recipe().held_znode(), runner.recipe().refusal());
         if runner.recipe().standing() == RecipeStatus::Idle {
             out.events.push(Update::Ended);

@@ -17,6 +17,7 @@ type Found = Result<Response, Error>;
 impl Dispatcher {
     pub(super) fn handle_reply(&mut self, outcome: &Outcome, out: &mut Events) {
         match (mem::replace(&mut self.step, Step::Ready), answer(outcome)) {
+            (Step::Claiming(claims), answer) => self.claimed(claims, answer, out),
             (_, Answer::Not) => self.step = Step::Stopped,
             (Step::Ensuring(ensure, path, ids), _) => match ensure.answered(outcome, out) {
                 Ensured::Going(ensure) => self.step = Step::Ensuring(ensure, path, ids),
@@ -42,18 +43,6 @@ impl Dispatcher {
             (Step::ListingEntries, Answer::No(error)) => {
                 self.create_or_fail(self.waiting(), error, self.entries.clone(), out);
             }
-            (Step::Claiming(ids), Answer::Yes(Response::Multi(results))) => {
-                if let Some((index, error)) = first_failure(results) {
-                    return self.claim_failed(&ids, index, error, out);
-                }
-                for id in &ids {
-                    self.workers[id].is_in_doubt = false;
-                }
-            }
-            (Step::Claiming(ids), Answer::No(error)) => {
-                ids.iter().for_each(|id| self.unclaim(*id, out));
-                self.batch_refused(ids, error, self.taken.clone(), out);
-            }
             (Step::Verifying(ids), Answer::Yes(Response::Multi(results))) => {
                 for (id, pair) in ids.into_iter().zip(results.chunks_exact(2)) {
                     self.verified(id, &pair[0], &pair[1], out);
@@ -63,7 +52,7 @@ impl Dispatcher {
                 self.batch_refused(ids, error, self.entries.clone(), out);
             }
             (Step::Releasing(owners), answer) => self.released(&owners, answer, out),
-            // The outcome is unknown. Reads are sent again, and claims are verified anyway.
+            // The outcome is unknown, so the read is sent again.
             _ => {}
         }
     }
@@ -73,7 +62,13 @@ impl Dispatcher {
     }
 
     /// Retries one by one, so that a limit on size or memory fails only the workers beyond it.
-    fn batch_refused(&mut self, ids: Vec<u64>, error: Error, parent: String, out: &mut Events) {
+    pub(super) fn batch_refused(
+        &mut self,
+        ids: Vec<u64>,
+        error: Error,
+        parent: String,
+        out: &mut Events,
+    ) {
         if ids.len() > 1 {
             self.singles = ids.len();
         } else {
@@ -106,29 +101,10 @@ impl Dispatcher {
     }
 
     /// Lets a worker wait again, unless it has left meanwhile.
-    fn unclaim(&mut self, id: u64, out: &mut Events) {
+    pub(super) fn unclaim(&mut self, id: u64, out: &mut Events) {
         match self.workers.get_mut(&id) {
             Some(worker) if worker.verdict.is_none() => worker.entry = None,
             _ => self.end(id, JobEvent::Done, out),
-        }
-    }
-
-    /// Each worker has two operations: a check of the entry, and the creation of the claim.
-    fn claim_failed(&mut self, ids: &[u64], index: usize, error: Error, out: &mut Events) {
-        let Some(&id) = ids.get(index / 2) else {
-            return;
-        };
-        let is_check = index.is_multiple_of(2);
-        let name = self.workers[&id].entry.clone().unwrap_or_default();
-        ids.iter().for_each(|id| self.unclaim(*id, out));
-        match (error, is_check) {
-            // Another client was faster. Its events come before this reply, so a listing that
-            // does not know yet may be wrong.
-            (Error::NoNode, true) | (Error::NodeExists, false) => {
-                self.listing.take_if(|it| it.is_free(&name));
-            }
-            (_, true) => self.batch_refused(ids.into(), error, join(&self.entries, &name), out),
-            (_, false) => self.batch_refused(ids.into(), error, self.taken.clone(), out),
         }
     }
 
