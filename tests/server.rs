@@ -14,6 +14,7 @@ pub(crate) mod lifecycle;
 mod loading;
 mod members;
 mod monitoring;
+mod one_address;
 mod packages;
 mod promises;
 mod protocol;

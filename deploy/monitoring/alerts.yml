@@ -1,22 +1,37 @@
-# Alerts for Prometheus. The job that scrapes the servers is called `otterkeeper` in monitoring/prometheus.yml.
+# Alerts for Prometheus. The servers of one cluster share the labels `job`, `namespace` and `cluster`,
+# of which the last two are optional.
 groups:
   - name: otterkeeper
     rules:
+      - alert: OtterkeeperClusterDown
+        # Pods that are pending or deleted have no `up`, so this also remembers the last day.
+        expr: >
+          count by (cluster, namespace, job) (
+            up{job="otterkeeper"} or up{app_kubernetes_io_name="otterkeeper"}
+              or last_over_time(otterkeeper_has_leader[1d])
+          ) unless on (cluster, namespace, job) otterkeeper_has_leader
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No member of {{ $labels.job }} is running.
+          action: Start the members. If the cluster was removed on purpose, silence this for a day.
       - alert: OtterkeeperNoLeader
-        expr: max by (job) (otterkeeper_has_leader) == 0
+        expr: max by (cluster, namespace, job) (otterkeeper_has_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: The cluster has no leader and cannot accept writes.
           action: Start the members that are down. `otterkeeper cluster status` lists them.
       - alert: OtterkeeperOnlyDeletes
-        expr: max by (job) (otterkeeper_only_deletes) == 1
+        expr: max by (cluster, namespace, job) (otterkeeper_only_deletes) == 1
         labels: { severity: critical }
         annotations:
           summary: Clients may only read and delete, because the disks of too many members are nearly full.
           action: Free up space on the disks.
       - alert: OtterkeeperMemberDown
-        expr: up{job="otterkeeper"} == 0
+        expr: >
+          (up{job="otterkeeper"} or up{app_kubernetes_io_name="otterkeeper"}
+            or up and last_over_time(otterkeeper_has_leader[1d])) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -30,7 +45,9 @@ groups:
           summary: "{{ $labels.instance }} cannot reach all other voters."
           action: Check for members that are down, and check the network between the members.
       - alert: OtterkeeperMemberBehind
-        expr: scalar(max(otterkeeper_commit_index)) - otterkeeper_applied_index > 10000
+        expr: >
+          max by (cluster, namespace, job) (otterkeeper_commit_index)
+            - on (cluster, namespace, job) group_right otterkeeper_applied_index > 10000
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -49,13 +66,13 @@ groups:
           summary: The disk of {{ $labels.instance }} is nearly full.
           action: Free up space before the other members run low too.
       - alert: OtterkeeperTreeNearlyFull
-        expr: max by (job) (otterkeeper_tree_bytes / otterkeeper_tree_limit_bytes) >= 0.8
+        expr: max by (cluster, namespace, job) (otterkeeper_tree_bytes / otterkeeper_tree_limit_bytes) >= 0.8
         labels: { severity: warning }
         annotations:
           summary: The tree of {{ $labels.job }} uses 80% or more of what the memory budget allows.
           action: Run `otterkeeper doctor` as an administrator to see the largest subtrees.
       - alert: OtterkeeperTreeFull
-        expr: max by (job) (otterkeeper_tree_full) == 1
+        expr: max by (cluster, namespace, job) (otterkeeper_tree_full) == 1
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} refuses writes that grow the tree."

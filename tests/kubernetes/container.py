@@ -51,9 +51,9 @@ def get(address, port, path, headers=None):
         return reply.read().decode() if reply.status == 200 else None
 
 
-def certificates(folder, name):
+def certificates(folder, name, hosts=None):
     """The files of a TLS Secret, with the host names that the manual asks for."""
-    hosts = [name] + [f"{name}-{pod}.{name}-members" for pod in range(7)]
+    hosts = hosts or [name] + [f"{name}-{pod}.{name}-members" for pod in range(7)]
     run(SERVER, "certificate", "authority", folder)
     run(SERVER, "certificate", "issue", folder, "tls", *hosts)
     files = {"tls.crt": "tls.pem", "tls.key": "tls-key.pem", "ca.crt": "authority.pem"}
@@ -87,7 +87,7 @@ class Node:
         if claim := volume.get("persistentVolumeClaim"):
             return self.claim(claim["claimName"])
         folder = Path(tempfile.mkdtemp(dir=self.folder))
-        if "emptyDir" not in volume:
+        if "secret" in volume and self.find("secrets", volume["secret"]["secretName"]):
             for key, value in self.secret(volume["secret"]["secretName"]).items():
                 (folder / key).write_text(value)
         return folder
@@ -103,7 +103,7 @@ class Container:
             self.env |= node.find("configmaps", source["configMapRef"]["name"])["data"]
         for variable in self.spec.get("env", []):
             if (value := self.value_of(variable)) is not None:
-                self.env[variable["name"]] = value.replace("0.0.0.0", address)
+                self.env[variable["name"]] = value.replace("0.0.0.0", address).replace("[::]", "[::1]")
         self.sandbox = self.mount()
         command = [self.expand(it) for it in self.spec["command"] + self.spec.get("args", [])]
         reader, writer = os.pipe()
@@ -128,17 +128,23 @@ class Container:
         if kind == "secretKeyRef":
             return self.node.secret(source["name"])[source["key"]]
         found = self.node.find("configmaps", source["name"])
-        return None if source.get("optional") and not found else found["data"][source["key"]]
+        data = found["data"] if found else {}
+        return data.get(source["key"]) if source.get("optional") else data[source["key"]]
 
     def mount(self):
         program = SERVER
-        if self.spec["image"].endswith(":0.1.2"):
-            program = Path(os.environ["OTTERKEEPER_RELEASES"]) / "otterkeeper-0.1.2"
+        if (tag := self.spec["image"].split(":")[-1]) in ["0.1.2", "0.1.3"]:
+            program = Path(os.environ["OTTERKEEPER_RELEASES"]) / f"otterkeeper-{tag}"
         command = "bwrap --die-with-parent --proc /proc --dev /dev --chdir /".split()
         for folder in ["/usr", "/bin", "/lib", "/lib64"]:
             command += ["--ro-bind-try", folder, folder]
         command += ["--ro-bind", program, "/image/otterkeeper"]
         command += ["--ro-bind", self.node.folder / "etc", "/etc"]
+        if self.spec["image"] == "zookeeper":
+            command += ["--ro-bind", os.environ["OTTERKEEPER_ZOOKEEPER"], "/jars"]
+            for folder in [Path("/etc/alternatives"), *Path("/etc").glob("java*")]:
+                (self.node.folder / "etc" / folder.name).mkdir(exist_ok=True)
+                command += ["--ro-bind", folder, folder]
         volumes = {it["name"]: it for it in self.pod["spec"]["volumes"]}
         for mount in self.spec["volumeMounts"]:
             flag = "--ro-bind" if mount.get("readOnly") else "--bind"
@@ -149,6 +155,9 @@ class Container:
         return next(it["containerPort"] for it in self.spec["ports"] if it["name"] == name)
 
     def probe(self, kind):
+        if action := self.spec[kind].get("exec"):
+            command = [*self.sandbox, *action["command"]]
+            return subprocess.run(command, env=self.env, capture_output=True).returncode == 0
         request = self.spec[kind]["httpGet"]
         return get(self.address, self.port(request["port"]), request["path"]) is not None
 

@@ -66,9 +66,9 @@ class Installation:
             self.cluster = self.cluster or cluster
             assert cluster == self.cluster
 
-    def create_tls_secret(self):
+    def create_tls_secret(self, hosts=None):
         """Returns the file of the authority."""
-        files = certificates(self.kubelet.node.folder / "tls", NAME)
+        files = certificates(self.kubelet.node.folder / "tls", NAME, hosts)
         flags = " ".join(f"--from-file={key}={file}" for key, file in files.items())
         self.sh(f"kubectl create secret generic {NAME}-tls {flags}")
         return files["ca.crt"]

@@ -14,10 +14,11 @@ from relay import relay
 
 
 class Pod:
-    def __init__(self, api, node, manifest):
-        self.api, self.node, self.manifest = api, node, manifest
+    def __init__(self, api, node, manifest, held):
+        self.api, self.node, self.manifest, self.held = api, node, manifest, held
         self.name, self.uid = manifest["metadata"]["name"], manifest["metadata"]["uid"]
         self.address = next(ADDRESSES)
+        self.created = time.monotonic()
         self.container = None
         self.is_ready = False
         self.stop_with = None
@@ -45,7 +46,11 @@ class Pod:
         claims = [self.node.find("persistentvolumeclaims", it["claimName"]) for it in claims if it]
         sources = self.manifest["spec"]["containers"][0].get("envFrom", [])
         maps = [self.node.find("configmaps", it["configMapRef"]["name"]) for it in sources]
-        return all(it and "deletionTimestamp" not in it["metadata"] for it in claims + maps)
+        secrets = [it["secret"] for it in self.manifest["spec"]["volumes"] if "secret" in it]
+        secrets = [self.node.find("secrets", it["secretName"]) for it in secrets if not it.get("optional")]
+        return self.name not in self.held and all(
+            it and "deletionTimestamp" not in it["metadata"] for it in claims + maps + secrets
+        )
 
     def watch(self):
         """Runs the probes until the container has exited or must stop."""
@@ -81,6 +86,11 @@ class Kubelet:
         self.node = Node(folder, lambda kind, name: api("GET", f"{kind}/{name}"))
         self.address = next(ADDRESSES)
         self.pods = {}
+        # The names of the pods that stay pending.
+        self.held = set()
+        # How long DNS keeps a pod's old address. A real cache takes at most that long.
+        self.dns_seconds = 0
+        self.addresses = {}
         # Each member that was told to stop, with the other members that were not ready then.
         self.stops = []
         self.is_running = True
@@ -95,22 +105,22 @@ class Kubelet:
 
     def members(self):
         pods = self.pods.values()
-        return {
-            it.name: it
-            for it in pods
-            if it.manifest["metadata"]["labels"].get("app") == self.service
-        }
+        return {it.name: it for it in pods if "subdomain" in it.manifest["spec"]}
 
     def sync(self):
         while self.is_running:
             listed = {it["metadata"]["uid"]: it for it in self.api("GET", "pods")["items"]}
             old = self.pods
             self.pods = {
-                uid: old.get(uid) or Pod(self.api, self.node, it) for uid, it in listed.items()
+                uid: old.get(uid) or Pod(self.api, self.node, it, self.held) for uid, it in listed.items()
             }
             members, hosts = self.members(), {self.service: self.address}
             for pod in members.values():
-                hosts["{hostname}.{subdomain}".format(**pod.manifest["spec"])] = pod.address
+                if time.monotonic() >= pod.created + self.dns_seconds or pod.name not in self.addresses:
+                    self.addresses[pod.name] = pod.address
+                name = "{hostname}.{subdomain}".format(**pod.manifest["spec"])
+                qualified = f"{name}.{pod.manifest['metadata']['namespace']}.svc.cluster.local"
+                hosts[name] = hosts[qualified] = self.addresses[pod.name]
             self.node.publish(hosts)
             for uid, pod in (old | self.pods).items():
                 if uid not in old:

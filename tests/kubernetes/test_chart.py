@@ -32,6 +32,7 @@ EVERYTHING = {
     "backup": {"existingClaim": "backups"},
     "monitoring": {"enabled": True},
     "antiAffinity": "preferred",
+    "qualifiedNames": True,
     "memoryBudget": "512Mi",
     "settings": {
         "tls-client-auth": "need",
@@ -44,7 +45,7 @@ EVERYTHING = {
 
 def template(values, *flags, release="otterkeeper", chart=CHART, fails=False):
     return run(
-        "helm", "template", release, chart, "-f-", *flags, stdin=json.dumps(values), fails=fails
+        "helm", "template", release, chart, "-f-", "-n", "default", *flags, stdin=json.dumps(values), fails=fails
     )
 
 
@@ -113,7 +114,8 @@ def test_the_memory_budget_reaches_the_server(budget):
 def test_the_schema_has_the_servers_settings():
     managed = """id data listen zk-listen advertise peer join auto-join cluster-id member-secret
         admin-token accept-member-secret accept-admin-token tls-cert tls-key tls-ca allow-plain
-        metrics-listen admin-listen memory-bytes""".split()
+        metrics-listen admin-listen memory-bytes pinned dual-stack zookeeper-data-dir
+        zookeeper-log-dir zookeeper-zxid zookeeper-require zookeeper-observer""".split()
     names = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs/settings.md").read_text(), re.M)
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(schema["properties"]["settings"]["properties"]) == set(names) - set(managed)
@@ -152,18 +154,45 @@ def test_all_pods_meet_the_restricted_profile():
         assert context["capabilities"] == {"drop": ["ALL"]}
 
 
-@pytest.mark.parametrize("values", [{}, {"replicas": 1}, EVERYTHING], ids=["three", "one", "tls"])
+def test_labels_and_policies_reach_every_pod_but_only_members_are_selected():
+    policies = {"priorityClassName": "high", "serviceAccountName": "keeper"}
+    labels = {"podLabels": {"app": "other", "tier": "data"}, "commonLabels": {"team": "otters"}}
+    objects = render(EVERYTHING | policies | labels | {"openShift": True})
+    assert all(it["metadata"]["labels"]["team"] == "otters" for it in objects.values())
+    for component, owner in [
+        ("server", objects["StatefulSet"]),
+        ("check", objects["Job"]),
+        ("backup", objects["CronJob"]["spec"]["jobTemplate"]),
+    ]:
+        pod = owner["spec"]["template"]
+        found = pod["metadata"]["labels"]
+        assert (found["app.kubernetes.io/component"], found["tier"]) == (component, "data")
+        assert found.get("app") == ("otterkeeper" if component == "server" else None)
+        assert "runAsUser" not in pod["spec"]["securityContext"]
+        assert (policies.items() <= pod["spec"].items()) == (component != "check")
+
+
+@pytest.mark.parametrize(
+    "values",
+    [{}, {"replicas": 1}, EVERYTHING, {"replicas": 1, "ipv6": True}],
+    ids=["three", "one", "tls", "ipv6"],
+)
 def test_the_pods_form_a_cluster(values, tmp_path, request):
     if subprocess.run("bwrap --ro-bind / / --proc /proc true".split()).returncode:
         pytest.skip("this machine does not allow mount namespaces")
-    objects, files = render(values), certificates(tmp_path / "tls", "otterkeeper")
+    if "ipv6" in values and not os.path.exists("/proc/net/tcp6"):
+        pytest.skip("this machine has no IPv6")
+    domain = "otterkeeper-members" + ".default.svc.cluster.local" * ("qualifiedNames" in values)
+    objects, files = render(values), certificates(tmp_path / "tls", "otterkeeper", [f"*.{domain}"])
     named = {it["metadata"]["name"]: it for it in [objects["Secret"], objects["ConfigMap"]]}
     named["tls"] = {"data": {key: base64.b64encode(it.read_bytes()) for key, it in files.items()}}
     node = Node(tmp_path, lambda _, name: named[name])
     spec = objects["StatefulSet"]["spec"]
     spec["template"]["spec"]["volumes"].append({"name": "data", "emptyDir": {}})
     pods = {f"otterkeeper-{pod}": next(ADDRESSES) for pod in range(spec["replicas"])}
-    node.publish({f"{name}.{spec['serviceName']}": address for name, address in pods.items()})
+    if "ipv6" in values:
+        pods["otterkeeper-0"] = "::1"
+    node.publish({f"{name}.{domain}": address for name, address in pods.items()})
     containers = []
     request.addfinalizer(lambda: [it.stop(signal.SIGKILL) for it in containers])
     for name, address in pods.items():
@@ -173,6 +202,7 @@ def test_the_pods_form_a_cluster(values, tmp_path, request):
         wait_until(f"{probe} succeeds", lambda: all(it.probe(probe) for it in containers))
 
     first = containers[0]
+    wait_until("all members answer", lambda: first.exec("otterkeeper doctor >&2 && echo ok || true"))
     if "PodMonitor" in objects:
         [endpoint] = objects["PodMonitor"]["spec"]["podMetricsEndpoints"]
         assert "otterkeeper_has_leader" in get(

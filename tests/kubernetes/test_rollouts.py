@@ -1,12 +1,14 @@
 """Changes to a running cluster, under a real control plane: `cargo xtask test --kubernetes`."""
 
 import re
+import time
 
 import pytest
 from container import wait_until
 from control_plane import ControlPlane
 from installation import NAME, Installation, manual
 from kazoo.client import KazooClient
+from workload import Workload
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +59,8 @@ def test_growing_losing_a_volume_and_shrinking(site):
 def test_repairing_an_install_and_reinstalling(site):
     site.upgrade("settings.log-level=wrong,settings.enforce-auth=digest")
     wait_until("the pod fails", lambda: "log-level" in site.logs("0"))
-    site.upgrade("settings.log-level=info")
+    assert "check-rollout" in site.upgrade("settings.log-level=info", fails=True)
+    site.upgrade("settings.log-level=info,forceRollout=true")
     site.sh(f"kubectl delete pod -l app={NAME} --ignore-not-found")
     site.settle(3)
     site.container().exec("otterkeeper cluster remove 3")
@@ -155,3 +158,76 @@ def test_applying_the_plain_manifest_after_scaling(site):
         site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
         wait_until("the pod refuses to join", lambda: "raise the chart's" in site.logs("4"))
         site.sh(apply)
+
+
+def test_a_rollout_behind_a_dns_cache(site):
+    site.upgrade("replicas=3")
+    site.start_workload(3)
+    site.kubelet.dns_seconds = 30
+    with site.change("a rollout behind a DNS cache of 30 s", 3, stops=3):
+        site.sh(f"kubectl rollout restart statefulset/{NAME}")
+        first = site.kubelet.members()[f"{NAME}-0"]
+        wait_until("the last pod stops", lambda: first.stop_with)
+        # Nothing but an expired cache connects the two pods that must now elect a leader.
+        assert time.monotonic() >= site.kubelet.members()[f"{NAME}-2"].created + 30
+
+
+def test_an_upgrade_waits_for_a_missing_pod(site):
+    site.start_with_tls("replicas=3", 3)
+    with site.change("an upgrade while a pod is pending", 3, stops=1):
+        site.kubelet.held.add(f"{NAME}-0")
+        site.sh(f"kubectl delete pod {NAME}-0")
+        assert "check-rollout" in site.upgrade("settings.log-format=json", fails=True)
+        assert "member 1 is not responding" in site.logs("check-rollout")
+        # This restarts no pod.
+        site.upgrade("service.annotations.team=otters")
+        site.kubelet.held.clear()
+    with site.change("larger volumes", 3, stops=0):
+        site.sh(manual("Enlarge the volumes")[0])
+
+
+def test_upgrading_the_chart_of_0_1_3(site, tmp_path):
+    hosts = [NAME, f"*.{NAME}-members.{site.namespace}.svc.cluster.local"]
+    authority = site.create_tls_secret(hosts + [f"{NAME}-{pod}.{NAME}-members" for pod in range(3)])
+    site.sh(f"""git archive 78303f2 deploy/helm | tar -xC {tmp_path}
+        helm install {NAME} {tmp_path}/deploy/helm/otterkeeper --set tls.secretName={NAME}-tls""")
+    site.start_workload(3, authority)
+    with site.change("upgrade the chart of 0.1.3, with TLS", 3, stops=3):
+        site.sh(f"helm upgrade {NAME} deploy/helm/otterkeeper --reuse-values")
+    assert "any one member may stop" in site.logs("check-rollout")
+    with site.change("switch to qualified names", 3, stops=3):
+        site.upgrade("qualifiedNames=true")
+    site.container().exec("otterkeeper doctor")
+
+
+def test_hooks_do_not_wait_for_secrets(site, tmp_path):
+    site.sh(f"""mkdir {tmp_path}/empty
+        echo '{{apiVersion: v2, name: empty, version: 1.0.0}}' >{tmp_path}/empty/Chart.yaml
+        helm install {NAME} {tmp_path}/empty""")
+    site.upgrade(f"replicas=1,existingSecret={NAME},tls.secretName={NAME}-tls")
+    site.sh(manual("Without Helm")[0])
+    site.create_tls_secret()
+    site.settle(1)
+
+
+def test_moving_from_bitnami(site, tmp_path):
+    site.sh(f"""helm install {NAME} tests/kubernetes/zookeeper
+        kubectl rollout status statefulset/{NAME} --timeout 150s""")
+    site.workload = Workload(site.kubelet.address, None)
+    assert "another chart" in site.upgrade("replicas=3", fails=True)
+
+    # The stand-in has no `kubectl cp` or `exec`.
+    check, move = [it.replace("$name", NAME) for it in manual("From Bitnami's chart")]
+    [command] = re.findall(r"-- /tmp/(otterkeeper serve .*)", check.replace("\\\n", ""))
+    assert "ZooKeeper agrees" in site.container().exec(f"mkdir /tmp/swap && {command}")
+    [saved] = tmp_path.glob("*/swap")
+    site.sh(check.splitlines()[-1].replace("=swap", f"={saved}"))
+    assert "dataLogDir" in site.sh(move, fails=True)
+    with site.change("move from Bitnami's chart", 3, stops=3, removed=[0, 1, 2]):
+        site.sh(move.replace("--set ", "--set bitnami.dataLogDir=/logs,", 1))
+    with site.change("a lost volume after the move", 3, stops=1):
+        site.sh(*manual("Replace a lost volume"))
+    # Only a flag of the old process made this user an administrator.
+    site.container().exec(
+        "env -u OTTERKEEPER_ADMIN_TOKEN otterkeeper backup - --auth digest:super:test >/dev/null"
+    )

@@ -65,15 +65,24 @@ impl Relay {
         target: &str,
         route: impl Fn(&TcpStream) -> Option<[Arc<Direction>; 2]> + Send + Sync + 'static,
     ) -> io::Result<Self> {
+        let target = target.to_owned();
+        Self::switched(address, move |near| Some((target.clone(), route(near)?)))
+    }
+
+    /// As `routed`, but `route` also chooses each connection's target.
+    pub fn switched(
+        address: &str,
+        route: impl Fn(&TcpStream) -> Option<(String, [Arc<Direction>; 2])> + Send + Sync + 'static,
+    ) -> io::Result<Self> {
         let listener = TcpListener::bind(address)?;
         let relay = Self {
             address: listener.local_addr()?.to_string(),
             sockets: Arc::new(Mutex::new(Some(Vec::new()))),
         };
-        let (sockets, target) = (Arc::clone(&relay.sockets), target.to_owned());
+        let sockets = Arc::clone(&relay.sockets);
         let is_open = Arc::clone(&sockets);
         let connect = Arc::new(move |near: TcpStream| {
-            let [there, back] = route(&near)?;
+            let (target, [there, back]) = route(&near)?;
             let (near, far) = (Arc::new(near), Arc::new(reach(&target).ok()?));
             let mut sockets = sockets.lock().ok()?;
             let sockets = sockets.as_mut()?;

@@ -153,6 +153,7 @@ fn every_panel_shows_something_and_nothing_fires() {
             let query = target["expr"].as_str().unwrap();
             let query = query
                 .replace("$job", "otterkeeper")
+                .replace("$namespace", "")
                 .replace("$__rate_interval", "5s");
             let shows = |values: &Vec<f64>| values.iter().any(|value| !value.is_nan());
             wait_until(
@@ -443,4 +444,16 @@ fn a_full_tree_damage_and_an_old_copy_alert() {
     Prometheus::start(&full).wait_for("OtterkeeperTreeFull");
     Prometheus::start(&scrub::without_directory()).wait_for("OtterkeeperDamage");
     Prometheus::start(&super::copies::two_old_copies()).wait_for("OtterkeeperOldCopy");
+}
+
+#[test]
+#[ignore = "needs Prometheus: cargo xtask test --full"]
+fn alerts_tell_clusters_apart_under_any_job_name() {
+    let prometheus = env::var_os("OTTERKEEPER_PROMETHEUS").unwrap_or_else(|| "prometheus".into());
+    let output = Command::new(Path::new(&prometheus).with_file_name("promtool"))
+        .args(["test", "rules"])
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("server/alerts.yml"))
+        .output()
+        .expect("promtool comes with Prometheus");
+    assert!(output.status.success(), "{output:?}");
 }

@@ -302,3 +302,49 @@ fn the_check_compares_the_files_with_the_running_server() {
     );
     assert!(!site.own_dir(1).exists());
 }
+
+#[test]
+fn saved_settings_are_pinned_and_their_data_is_judged_again() {
+    let site = Site::new(1, 0);
+    site.log(1, 1, &["/a", "/b"]);
+    let file = site.cfg(1).with_extension("toml").display().to_string();
+    let cfg = format!("--zoo-cfg={}", site.cfg(1).display());
+    let serve = |flags: &[&str], passes: bool, part: &str| {
+        let output = otterkeeper(&[&["serve"], flags].concat());
+        let said = String::from_utf8_lossy(if passes {
+            &output.stdout
+        } else {
+            &output.stderr
+        });
+        assert!(
+            output.status.success() == passes && said.contains(part),
+            "{output:?}"
+        );
+        assert!(!said.contains("agrees") && !said.contains("hush"), "{said}");
+    };
+    serve(
+        &[&cfg, "--check", "--request-bytes=21"],
+        true,
+        "unless --request-bytes is at least",
+    );
+    let save = [&cfg, "--check", "--sasl-user=ann:hush", "--save", &file];
+    serve(&save, true, "not verified");
+    serve(&save, false, "cannot save");
+    assert!(!fs::read_to_string(&file).unwrap().contains("hush"));
+
+    serve(
+        &["--config", &file, "--check", "--id=1"],
+        true,
+        "will import",
+    );
+    serve(
+        &["--config", &file, "--sasl-user=bob:hush"],
+        false,
+        "OTTERKEEPER_SASL_USER",
+    );
+    serve(&["--config", &file, &cfg], false, "unset --zoo-cfg");
+    site.log(1, 1, &["/a"]);
+    serve(&["--config", &file], false, "the check saw zxid 0x2");
+    site.remove_files(1);
+    serve(&["--config", &file], false, "the check saw zxid 0x2");
+}

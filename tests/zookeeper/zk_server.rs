@@ -293,3 +293,35 @@ fn a_restricted_admin_server_keeps_the_commands_closed_on_the_members_port() {
         assert_eq!(settings.contains("open-commands = true"), is_open, "{line}");
     }
 }
+
+#[test]
+fn saved_settings_replace_zoo_cfg() {
+    let machine = Machine::new();
+    let (cfg, saved) = (machine.path("zk/conf/zoo.cfg"), machine.path("saved.toml"));
+    let mut check = Command::new(binary());
+    check
+        .args(["serve", "--check", "--zoo-cfg"])
+        .arg(&cfg)
+        .arg("--save")
+        .arg(&saved);
+    assert!(check.output().unwrap().status.success());
+    fs::remove_file(cfg).unwrap();
+    machine.write(
+        "zk/conf/java.env",
+        &format!("OTTERKEEPER_CONFIG={}", saved.display()),
+    );
+    assert!(
+        machine
+            .command(&["start"])
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+    machine.wait_until_serving();
+    machine.check(
+        &["status"],
+        0,
+        &format!("{}Mode: standalone\n", machine.found(false)),
+    );
+}

@@ -329,6 +329,8 @@ fn swarm(runner: &Runner, seeds: Range<u64>) {
 fn swap(report: &Report) -> Result<()> {
     let runner = Runner::build(report)?;
     let (python, zookeeper) = (install::python_with_kazoo()?, versus::zookeeper()?);
+    // The table finds 3.4.14 beside the newest version.
+    versus::other_zookeepers()?;
     for (kind, what, filter) in [
         (Kind::Plain, "properties files", "test(java_properties)"),
         (Kind::Processes, "swaps", "test(every_deployment)"),

@@ -22,13 +22,35 @@ existingSecret: ""
 # Set this once the cluster exists, so that pods with empty volumes never found another one.
 clusterId: ""
 
+# Upgrade even if restarting a pod would stop the cluster, in order to repair a broken one.
+forceRollout: false
+
+# Members use POD.NAME-members.NAMESPACE.svc.DOMAIN, which a wildcard certificate can cover.
+qualifiedNames: false
+clusterDomain: cluster.local
+# Listen on IPv6 as well as IPv4.
+ipv6: false
+
+# The Service for clients. Empty strings leave Kubernetes' defaults.
+service:
+  type: ""
+  ipFamilyPolicy: ""
+  annotations: {}
+
+# For the move from Bitnami's ZooKeeper chart. Keep these afterwards.
+bitnami:
+  # A Secret with the files that `serve --check --save /tmp/swap/otterkeeper.toml` wrote.
+  settingsSecret: ""
+  # That chart's value of the same name.
+  dataLogDir: ""
+
 tls:
   # A Secret with the keys tls.crt, tls.key and ca.crt. Setting it enables TLS.
   secretName: ""
   # Also accept plaintext, while a running cluster changes over.
   allowPlain: false
 
-# Kubernetes does not allow these to change after installation.
+# An ordinary upgrade cannot change these. The manual shows how to enlarge the volumes.
 persistence:
   size: 10Gi
   storageClass: ""
@@ -65,7 +87,8 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# On OpenShift, set the three IDs to null.
+# Leave out the three IDs below, which OpenShift assigns.
+openShift: false
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -78,7 +101,14 @@ podSecurityContext:
 
 # "required" gives each member its own node. Use "preferred" on a laptop.
 antiAffinity: required
+nodeAffinity: {}
 nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []
 podAnnotations: {}
+podLabels: {}
+# For all objects. The chart's own labels take precedence.
+commonLabels: {}
+priorityClassName: ""
+# An existing ServiceAccount. Its token is not mounted.
+serviceAccountName: ""

@@ -1,5 +1,7 @@
 //! `/api/v1/cluster`: all members, as one of them sees them.
 
+mod may_stop;
+
 use serde::{Deserialize, Serialize};
 
 use crate::Decimal;
@@ -138,6 +140,11 @@ pub struct Report {
     pub disk_nearly_full: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_deletes: Option<bool>,
+    /// Most of its `/api/v1/status`, without what only administrators see.
+    // The page has no use for it, and stays smaller without.
+    #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<Box<crate::status::Summary>>,
     pub links: Vec<Link>,
     /// The last 32 changes of role, term or leader, oldest first.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -29,3 +29,6 @@ pub mod znodes;
 pub use self::decimal::Decimal;
 pub use self::error::ErrorReply;
 pub use self::query::flag;
+
+/// A request header with a cluster ID. Servers of other clusters refuse the request.
+pub const CLUSTER_HEADER: &str = "otterkeeper-cluster";

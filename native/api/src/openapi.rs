@@ -124,6 +124,20 @@ fn members(api: &mut Document) {
     of_member(api.add("get /members/{id}", "One member"))
         .json::<Member>((200, "The member."))
         .errors(&[NO_MEMBER, UNAVAILABLE]);
+    of_member(api.add(
+        "get /members/{id}/may-stop",
+        "Whether a member may stop now",
+    ))
+    .details("It reserves nothing, and is not a readiness probe.")
+    .empty((
+        204,
+        "The cluster would keep accepting writes without this member.",
+    ))
+    .errors(&[
+        NO_MEMBER,
+        (409, "It would not; the message says why."),
+        UNAVAILABLE,
+    ]);
     of_member(api.add("put /members/{id}", "Add a member"))
         .details(
             "The new server must be empty and waiting to be added. The response is sent when the change is complete: a voter \

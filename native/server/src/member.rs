@@ -7,6 +7,7 @@ mod load;
 pub mod mirror;
 mod ports;
 mod preview;
+pub mod review;
 mod scrubber;
 mod start;
 mod stop;
@@ -26,6 +27,7 @@ use self::ports::{Ports, listed_settings};
 use self::scrubber::Scrubber;
 use self::start::{Start, unusable};
 use self::stop::{StopSignals, leave};
+use crate::api::cluster_report::warm_up;
 use crate::api::http::{self, Site};
 use crate::api::zookeeper::Monitor;
 use crate::driver::budget::Budget;
@@ -36,7 +38,7 @@ use crate::os::open_files::{self, Purpose};
 use crate::os::service_manager;
 use crate::peer::Links;
 use crate::peer::{Peers, Reserve};
-use crate::settings::{Predecessor, Settings, Setup, ZooCfg};
+use crate::settings::{Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
 use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
@@ -45,9 +47,9 @@ use crate::telemetry::{audit, logging};
 /// A member with valid settings that has not started yet.
 pub struct Launch {
     server: Setup,
-    predecessor: Predecessor,
-    /// What has no effect in `zoo.cfg`, or works differently here.
+    /// What works differently from `zoo.cfg`.
     notes: Vec<String>,
+    unused_keys: Vec<String>,
     /// Set if the member mirrors a ZooKeeper.
     follower: Option<Follower>,
 }
@@ -61,30 +63,20 @@ impl Launch {
     ) -> anyhow::Result<Self> {
         let mut server = settings.into_setup()?;
         server.security.logins.load()?;
-        server.dual_stack.clone_from(&cfg.predecessor.dual_stack);
+        server.predecessor = server.predecessor.over(cfg.predecessor);
+        if server.predecessor.clients.is_none() && server.predecessor.data_dir.is_some() {
+            server.predecessor.clients.clone_from(&server.zk_listen);
+        }
+        if server.node.read_only_mode || follower.is_some() {
+            // ZooKeeper's clients look for a server with a leader by this word.
+            server.words.add("isro");
+        }
         Ok(Self {
             server,
-            predecessor: cfg.predecessor,
             notes: cfg.notes,
+            unused_keys: cfg.unused_keys,
             follower,
         })
-    }
-
-    /// Checks the member's files without changing them. Returns the plan and notes for the
-    /// operator.
-    pub fn check(mut self) -> anyhow::Result<Vec<String>> {
-        self.notes.extend(check::files(&self.server)?);
-        let intent = self
-            .follower
-            .as_ref()
-            .map_or(Intent::Serve, Follower::intent);
-        let start = Start::check(&self.server, self.predecessor, &intent)?;
-        let plan = if intent == Intent::Serve {
-            preview::lines(&self.server, start)?
-        } else {
-            Vec::new()
-        };
-        Ok([plan, self.notes].concat())
     }
 
     /// Runs the member until it is stopped. The log starts with `warnings`, and also receives the error of a failed run.
@@ -94,18 +86,14 @@ impl Launch {
         colours: bool,
         peer_proxy: Option<SocketAddr>,
     ) -> anyhow::Result<ExitCode> {
-        let mut server = self.server;
+        let server = self.server;
         let _last_lines = logging::start(server.log_level, server.log_json, colours)?;
-        for warning in warnings.iter().chain(&self.notes) {
+        for warning in warnings.iter().chain(&self.notes).chain(&self.unused_keys) {
             tracing::warn!("{warning}");
-        }
-        if server.node.read_only_mode || self.follower.is_some() {
-            // ZooKeeper's clients look for a server with a leader by this word.
-            server.words.add("isro");
         }
         // One thread owns the node and every connection, so that they need no locks.
         let runtime = tokio::runtime::LocalRuntime::new()?;
-        match runtime.block_on(serve(server, self.predecessor, self.follower, peer_proxy)) {
+        match runtime.block_on(serve(server, self.follower, peer_proxy)) {
             Ok(()) => Ok(ExitCode::SUCCESS),
             Err(error) => {
                 tracing::error!("{error:#}");
@@ -117,12 +105,11 @@ impl Launch {
 
 async fn serve(
     server: Setup,
-    predecessor: Predecessor,
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
     let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
-    let mut start = Start::check(&server, predecessor, &intent)?;
+    let mut start = Start::check(&server, &intent)?;
     if let Some(survey) = start.survey(&server)? {
         start.take_part(survey);
     }
@@ -171,6 +158,7 @@ async fn serve(
     patience.set(true);
     hub.set_limits(server.limits);
     peers.attach(hub.clone());
+    warm_up::begin(&peers, &hub, server.ready_wait);
     let reserve = Reserve {
         data: server.data.clone(),
         bytes: server.disk_reserve,

@@ -7,6 +7,7 @@ pub(crate) mod fence;
 pub mod follower;
 mod held;
 mod jute_stream;
+pub(crate) mod live_process;
 pub(crate) mod local_files;
 mod log;
 pub(crate) mod observer;

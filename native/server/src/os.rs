@@ -9,6 +9,7 @@ compile_error!(
 pub mod address;
 pub mod atomic_file;
 pub(crate) mod clock;
+pub(crate) mod java_process;
 pub(crate) mod memory;
 pub mod open_files;
 pub(crate) mod service_manager;

@@ -18,6 +18,7 @@
 //! the peer list. `relocation` brings the configuration up to date.
 
 mod disk_space;
+mod distance;
 mod greeting;
 mod health;
 mod lifecycle;
@@ -93,6 +94,7 @@ struct Shared {
     warnings: Warnings,
     room: Room,
     budget: Cell<Budget>,
+    is_warming_up: Cell<bool>,
     /// How connections to and from peers are protected.
     gate: Rc<Gate>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
@@ -217,6 +219,7 @@ impl Peers {
             warnings: Warnings::default(),
             room: Room::default(),
             budget: Cell::default(),
+            is_warming_up: Cell::default(),
             gate,
             members: RefCell::default(),
             logged: RefCell::default(),
@@ -309,6 +312,11 @@ impl Peers {
     /// Looks at the node; `None` until the cluster has been formed.
     pub(crate) fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> Option<R> {
         Some(self.node()?.with_view(look))
+    }
+
+    /// Whether this member has just started, and is still waiting for links to other voters.
+    pub(crate) fn is_warming_up(&self) -> &Cell<bool> {
+        &self.0.is_warming_up
     }
 
     /// The number of this member.

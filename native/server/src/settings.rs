@@ -4,8 +4,10 @@
 //! directory, and every mistake is reported at once.
 
 mod client_ports;
+pub(crate) mod losses;
 mod predecessor;
 mod properties;
+mod saved;
 mod setting;
 mod setup;
 mod table;
@@ -30,7 +32,6 @@ pub(crate) use self::predecessor::Predecessor;
 pub use self::setting::{Preset, Setting};
 pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};
-pub(crate) use self::zoo_cfg::QuorumTls;
 #[doc(hidden)]
 pub use self::zoo_cfg::Surroundings;
 #[doc(hidden)]
@@ -38,6 +39,7 @@ pub use self::zoo_cfg::ZooCfg;
 pub(crate) use self::zoo_cfg::ZooServer;
 #[doc(hidden)]
 pub use self::zoo_cfg::control;
+pub(crate) use self::zoo_cfg::{QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 #[allow(deprecated)]
@@ -61,10 +63,36 @@ impl Settings {
         let Some(path) = path else { return Ok(self) };
         let text = text_file::read(path)
             .with_context(|| format!("the settings in {} cannot be read", path.display()))?;
-        let Self(mut values) = parse(&text)
+        let mut file = parse(&text)
             .with_context(|| format!("the settings in {} are not valid", path.display()))?;
-        values.extend(self.0);
-        Ok(Self(values))
+        let conflicts = Vec::from_iter(SETTINGS.iter().filter_map(|it| {
+            (self.0.get(it.name)? != file.0.get(it.name)?)
+                .then(|| format!("--{} or {}", it.name, it.variable()))
+        }));
+        if file.is_pinned() && !conflicts.is_empty() {
+            bail!(
+                "the settings in {} are pinned, but these contradict them:\n  {}\n\
+                 unset those, or edit the file",
+                path.display(),
+                conflicts.join("\n  ")
+            );
+        }
+        file.0.extend(self.0);
+        Ok(file)
+    }
+
+    /// Whether other sources must not change these settings.
+    #[doc(hidden)]
+    pub fn is_pinned(&self) -> bool {
+        self.given("pinned") == Some("true")
+    }
+
+    /// The limit on a request, regardless of whether the other settings are complete.
+    #[doc(hidden)]
+    pub fn request_bytes(&self) -> u32 {
+        let given = self.given("request-bytes");
+        let given = given.and_then(|it| parse_size::parse_size(it).ok()?.try_into().ok());
+        given.unwrap_or_else(|| Setup::new().node.request_bytes)
     }
 
     /// Adds the settings of a `zoo.cfg`. A setting that has a value already keeps it.
@@ -84,10 +112,10 @@ impl Settings {
     /// The settings as a TOML file. Secrets are left out.
     #[doc(hidden)]
     pub fn to_toml(&self) -> String {
-        let is_shown = |setting: &&Setting| {
-            !matches!(setting.value, Value::Secret(_))
-                && !["sasl-user", "super-digest"].contains(&setting.name)
-        };
+        self.render(|setting| !setting.is_secret())
+    }
+
+    fn render(&self, is_shown: fn(&&Setting) -> bool) -> String {
         let lines = SETTINGS.iter().filter(is_shown).filter_map(|setting| {
             let values = self.0.get(setting.name)?;
             let quoted = |text: &String| toml::Value::String(text.clone()).to_string();

@@ -131,7 +131,9 @@ impl Operator {
                 self.start_service(machine);
             }
             ["systemctl" | "iptables", ..] => panic!("`{line}` would change the real machine"),
-            ["otterkeeper", "serve" | "mirror", ..] => self.start_from_zoo_cfg(machine, line),
+            ["otterkeeper", "serve" | "mirror", ..] if !line.contains("--check") => {
+                self.start_from_zoo_cfg(machine, line)
+            }
             _ => {
                 let output = self.output(machine, line);
                 let code = i32::from(line.contains("# exits with 1"));

@@ -52,6 +52,7 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("GET /api/v1/leader", Status),
     ("GET /api/v1/members", Status),
     ("GET /api/v1/members/{id}", Status),
+    ("GET /api/v1/members/{id}/may-stop", Status),
     ("GET /api/v1/sessions", Clients),
     ("GET /api/v1/watches", Clients),
     ("GET /api/v1/znodes", Znodes),

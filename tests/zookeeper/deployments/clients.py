@@ -199,12 +199,12 @@ def tree():
     return found
 
 
-def rights(connect):
+def rights(connect, asks_names=True):
     try:
         with contextlib.closing(connect()) as session:
             session.on(CHILDREN, "/", bytes(1))
             return {
-                "names": sorted(map(":".join, session.identities())),
+                "names": sorted(map(":".join, session.identities())) if asks_names else [],
                 "timeout": session.timeout,
                 "reads": [it for it in ZNODES if works(session.on, GET, it, bytes(1))],
                 "writes": [
@@ -247,12 +247,13 @@ def sockets():
 def observe(extras):
     # The extras come first, because the log suppresses later failures of the same kind.
     chosen = {it: EXTRA_CLIENTS[it] for it in extras if it in EXTRA_CLIENTS} | CLIENTS
-    seen = {f"client {name}": rights(connect) for name, connect in chosen.items()}
+    # ZooKeeper 3.4 has no `whoAmI`.
+    seen = {f"client {name}": rights(connect, "3.4" not in extras) for name, connect in chosen.items()}
     for name in filter(PROBES.get, extras):
         with owner() as session:
             seen[name] = works(PROBES[name], session)
     seen["words"] = [
-        it for it in ("ruok", "mntr", "dump", "conf") if "whitelist" not in word(2181, it)
+        it for it in ("ruok", "mntr", "dump", "conf") if "whitelist" not in (word(2181, it) or "whitelist")
     ]
     seen["commands"] = [it for it in ("/commands", "/zk") if is_served(8080, f"{it}/ruok")]
     if "https" in extras:

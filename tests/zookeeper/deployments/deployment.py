@@ -1,6 +1,7 @@
 """A deployment of ZooKeeper: its files and variables, and how each launcher starts it."""
 
 import os
+import re
 import shlex
 import subprocess
 from dataclasses import dataclass, field
@@ -63,6 +64,17 @@ class Row:
     # Differences that `--check` must announce, although no probe observes them.
     prints: tuple = ()
     administrator: str = ""
+    # What the launcher puts on Java's command line, where no file or variable shows it.
+    flags: str = ""
+    version: str = ""
+    # The settings that `--check` must name before `--save` carries them over.
+    losses: str = ""
+    # Flags of the operator, and the losses that each must cause.
+    overrides: dict = field(default_factory=dict)
+    # Whether it starts from saved settings, without ZooKeeper's files and variables.
+    saves: bool = False
+    # How a start without saved settings must fail in a new container.
+    unsaved: str = ""
 
 
 def write(path, text):
@@ -82,6 +94,7 @@ def image_cfg(layout, env):
     if layout == "official":
         servers = env.get("ZOO_SERVERS", "server.1=localhost:2888:3888;2181")
         lines = ["dataLogDir=/datalog", *servers.split(), *env.get("ZOO_CFG_EXTRA", "").split()]
+        lines += [f"clientPort={env.get('ZOO_PORT', 2181)}"] * (";" not in servers)
         lines.append("standaloneEnabled=" + env.get("ZOO_STANDALONE_ENABLED", "true"))
     else:
         lines = ["clientPort=2181", "maxSessionTimeout=40000", "4lw.commands.whitelist=srvr, mntr"]
@@ -90,6 +103,7 @@ def image_cfg(layout, env):
 
 class Server:
     def __init__(self, row, number):
+        self.row = row
         self.env, self.process = ENVIRONMENT | row.env, None
         self.port, self.output = 2180 + number, Path(f"/tmp/{number}.log")
         self.cfg, data, self.launcher = LAYOUTS[row.layout]
@@ -100,26 +114,36 @@ class Server:
             self.old_cfg, text = "/old/zoo.cfg", image_cfg(row.layout, row.env)
         else:
             self.old_cfg, text = self.cfg, f"{BASE}dataDir={data}\nclientPort={self.port}\n"
+        if row.version:
+            text = re.sub(r"admin.enableServer=.*\n", "", text)
+        if row.saves:
+            self.new_cfg, self.cfg = self.cfg, self.old_cfg
         for other in range(1, row.servers + 1) if row.servers > 1 else ():
             text += f"server.{other}=127.0.0.{other + 1}:2888:3888\n"
         write(self.old_cfg, text + row.cfg.replace("{id}", str(number)) + "\n")
         write(f"{data}/myid", f"{number}\n")
 
     def start_zookeeper(self):
-        jars = ":".join(["/jars/*", *(f"/usr/share/java/{name}.jar" for name in LIBRARIES)])
+        own = f"/jars-{self.row.version}/*" if self.row.version else "/jars/*"
+        jars = ":".join([own, *(f"/usr/share/java/{name}.jar" for name in LIBRARIES)])
         java = f"exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dzookeeper.preAllocSize=8 -cp '{jars}' "
-        self.start(["bash", "-c", f"{self.launcher.replace('J ', java)} {ZOOKEEPER} {self.old_cfg}"])
+        self.launch(java)
+
+    def launch(self, java, **options):
+        line = f"{self.launcher.replace('J ', java)} {self.row.flags} {ZOOKEEPER} {self.old_cfg}"
+        self.start(["bash", "-c", line], **options)
 
     def command(self, flags):
-        return ["/otterkeeper", "serve", "--zoo-cfg", self.cfg, *shlex.split(flags)]
+        source = "--config" if self.cfg.endswith(".toml") else "--zoo-cfg"
+        return ["/otterkeeper", "serve", source, self.cfg, *shlex.split(flags)]
 
     def run(self, flags):
         done = subprocess.run(self.command(flags), env=self.env, capture_output=True, timeout=60)
         return done.returncode, os.fsdecode(done.stdout + done.stderr)
 
-    def start(self, command):
+    def start(self, command, **options):
         self.output.unlink(missing_ok=True)
-        self.process = start(command, self.output, env=self.env)
+        self.process = start(command, self.output, env=self.env, **options)
 
     def stop(self):
         kill(self.process)

@@ -39,6 +39,7 @@ def sandboxed(arguments, stdin=""):
         HERE.parents[1]: "/tests",
         os.environ["OTTERKEEPER_BIN"]: "/otterkeeper",
         JARS or "/jars": "/jars",
+        Path(JARS or "/jars").with_name("3.4.14"): "/jars-3.4.14",
     }
     command = "bwrap --unshare-net --unshare-pid --die-with-parent --proc /proc --dev /dev".split()
     command += "--dir /tmp --dir /var/tmp --chdir /".split()
@@ -53,6 +54,7 @@ def sandboxed(arguments, stdin=""):
 def attempt(row, recordings, pki):
     """Returns the row's outcome, and updates its recording."""
     setup = repr((row.cfg, row.layout, row.env, row.files, row.servers, row.restart, row.extras))
+    setup += row.flags + row.version
     python = os.path.realpath(sys.executable)
     command = ["--ro-bind", pki, "/made", python, "-B", "/tests/zookeeper/deployments/trial.py", row.name]
     old = recordings.get(row.name, {})
@@ -66,7 +68,7 @@ def attempt(row, recordings, pki):
     if done.returncode:
         print(f"{row.name}: {done.stderr}", flush=True)
         return "failed"
-    return "refused" if row.refusal else "announced" if row.differs or row.prints else "same"
+    return "refused" if row.refusal or row.losses else "announced" if row.differs or row.prints else "same"
 
 
 def main(names):

@@ -397,6 +397,7 @@ UNTRANSLATED = [
         "many-files",
         "snapCount=10\nforceSync=no\nflushDelay=2\nautopurge.purgeInterval=1",
         restart="after",
+        prints=("slow disks",),
     ),
     Row("no-demand", NETTY + "requireClientAuthScheme=sasl", env={"JVMFLAGS": LOGINS}, files=JAAS),
     Row(
@@ -405,4 +406,92 @@ UNTRANSLATED = [
     ),
 ]
 
-ROWS = {row.name: row for row in LAYOUTS + FILES + READING + CLIENTS + MEMBERS + UNTRANSLATED}
+OLD = {"version": "3.4.14", "extras": "3.4", "saves": True}
+OLD_SERVERS = {"ZOO_MY_ID": "1", "ZOO_SERVERS": "server.1=0.0.0.0:2888:3888"}
+CIPHERS = ",".join(
+    f"TLS_{exchange}{cipher}"
+    for exchange in ("", "ECDHE_RSA_WITH_", "ECDHE_ECDSA_WITH_")
+    for cipher in ("AES_256_GCM_SHA384", "CHACHA20_POLY1305_SHA256", "AES_128_GCM_SHA256")
+)
+
+# What only the running process shows, and containers whose files do not survive the swap.
+OBSERVED = [
+    Row(
+        "zkenv",
+        flags=f"{DEMAND} {SUPER}",
+        files=JAAS,
+        losses="super-digest,sasl-user,enforce-auth",
+        saves=True,
+    ),
+    Row(
+        "argument-file",
+        flags="@/zk/flags",
+        files=JAAS | {"/zk/flags": f"# Logins\n{DEMAND}\n"},
+        losses="sasl-user,enforce-auth",
+        saves=True,
+    ),
+    Row(
+        "pulsar",
+        flags="-Djute.maxbuffer=10485760 '-Dzookeeper.4lw.commands.whitelist=*'",
+        extras="large",
+        losses="four-letter-words,request-bytes",
+        saves=True,
+    ),
+    Row(
+        "pulsar-tls",
+        NETTY + "secureClientPort=2281",
+        flags="-Dzookeeper.ssl.keyStore.location=/pki/store.p12 "
+        "'-Dzookeeper.ssl.keyStore.password=one #two' "
+        "-Dzookeeper.ssl.trustStore.location=/pki/trust.pem",
+        saves=True,
+    ),
+    Row("ambari", losses="commands-listen,four-letter-words", **OLD),
+    Row("ambari-ensemble", servers=3, losses="commands-listen,four-letter-words", **OLD),
+    Row("official-3.4", "", "official", OLD_SERVERS, unsaved="no client port", **OLD),
+    Row("zoo-port", "", "official", OLD_SERVERS | {"ZOO_PORT": "2181"}),
+    Row("official-bare", "", "official", saves=True, unsaved="--save FILE"),
+    Row(
+        "official-stray",
+        "",
+        "official",
+        {"ALLOW_ANONYMOUS_LOGIN": "yes", "ZOO_TLS_CLIENT_ENABLE": "true"},
+        saves=True,
+    ),
+    Row(
+        "bitnami-bare",
+        "",
+        "bitnami",
+        {"ALLOW_ANONYMOUS_LOGIN": "yes"},
+        saves=True,
+        unsaved="--save FILE",
+    ),
+    Row("bitnami-auth", "", "bitnami", {"ZOO_ENABLE_AUTH": "yes"}, JAAS, flags=LOGINS, saves=True),
+    Row(
+        "confluent",
+        "dataDir=/var/lib/zookeeper/data\ndataLogDir=/var/lib/zookeeper/log",
+        "kafka",
+        {"ZOO_MY_ID": "1", "KAFKA_OPTS": DEMAND},
+        JAAS,
+        saves=True,
+    ),
+    Row("saved-observer", "server.3=127.0.0.4:2888:3888:observer", servers=3, saves=True),
+    Row(
+        "overrides",
+        TLS,
+        env={"JVMFLAGS": DEMAND},
+        files=JAAS,
+        overrides={
+            "--enforce-auth=ip": "enforce-auth",
+            "--tls-client-auth=want": "tls-client-auth",
+            "--zk-listen=127.0.0.1:2181": "zk-listen",
+            "--zk-tls-listen=0.0.0.0:2282": "zk-tls-listen",
+        },
+    ),
+    Row("client-key", "zookeeper.sasl.client=true"),
+    Row("ciphers", f"{TLS}ssl.ciphersuites={CIPHERS}"),
+]
+
+ROWS = {
+    row.name: row
+    for row in LAYOUTS + FILES + READING + CLIENTS + MEMBERS + UNTRANSLATED + OBSERVED
+}

@@ -92,31 +92,74 @@ def record(row, servers):
     }
 
 
-class StandIn:
-    """Repeats a recorded answer to `srvr`."""
+def listen(port, hosts):
+    if "::1" in hosts:
+        return socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True)
+    return socket.create_server((hosts[0] if len(hosts) == 1 else "", port))
 
-    def __init__(self, port, answer):
-        self.listener = socket.create_server(("127.0.0.1", port))
-        self.thread = threading.Thread(target=clients.works, args=(self.serve, answer), daemon=True)
+
+class StandIn:
+    """A process with ZooKeeper's command line and ports, which repeats its answer to `srvr`."""
+
+    def __init__(self, server, seen, answer):
+        ports = [server.port, *([8080, clients.SECURE_PORT] if server.port == 2181 else [])]
+        self.server = server
+        self.listeners = [listen(it, seen[f"port {it}"]) for it in ports if f"port {it}" in seen]
+        server.launch(
+            "exec -a java bash -c 'echo up; read' java ",
+            stdin=subprocess.PIPE,
+            pass_fds=[it.fileno() for it in self.listeners],
+        )
+        wait_until(lambda: "up" in server.output.read_text(), [server])
+        answers = dict.fromkeys(seen["words"], "an answer") | {"srvr": answer}
+        self.thread = threading.Thread(target=clients.works, args=(self.serve, answers), daemon=True)
         self.thread.start()
 
-    def serve(self, answer):
+    def serve(self, answers):
         while True:
-            with self.listener.accept()[0] as stream:
-                stream.recv(4)
-                stream.sendall(answer.encode())
+            with self.listeners[0].accept()[0] as stream:
+                stream.sendall(answers.get(stream.recv(4).decode(), "").encode())
 
     def stop(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
+        self.server.stop()
+        self.listeners[0].shutdown(socket.SHUT_RDWR)
         self.thread.join()
-        self.listener.close()
+        for listener in self.listeners:
+            listener.close()
 
 
 def replay(recording, servers):
     for path, content in recording["files"].items():
         Path(path).parent.mkdir(parents=True, exist_ok=True)
         Path(path).write_bytes(base64.b64decode(content))
-    return [StandIn(it.port, answer) for it, answer in zip(servers, recording["srvr"], strict=True)]
+    answers = zip(servers, recording["srvr"], strict=True)
+    return [StandIn(it, recording["seen"], answer) for it, answer in answers]
+
+
+def check(server, flags):
+    code, said = server.run(f"{flags} --check")
+    assert code == 0 and '"secret"' not in said and ":secret" not in said, said
+    assert "--verbose" in flags or (said.count("\n# ") < 15 and "--verbose" not in said), said
+    return said
+
+
+def expect_losses(server, flags, losses):
+    code, said = server.run(f"{flags} --check")
+    assert code == 2 and f"--accept-loss {losses};" in said and "secret" not in said, said
+    assert "accepted loss" in check(server, f"{flags} --accept-loss={losses}")
+
+
+def save(row, server, flags):
+    """Afterwards the server has only the saved settings, as in a new container."""
+    file = f"/tmp/{server.port}.toml"
+    plan = check(server, f"{flags} --verbose --save={file}")
+    assert ":secret" not in Path(file).read_text()
+    if row.unsaved:
+        server.cfg = server.new_cfg
+        code, said = server.run(flags)
+        assert code != 0 and row.unsaved in said, said
+    server.cfg, server.env = file, ENVIRONMENT
+    return plan
 
 
 def swap(row, servers, old):
@@ -135,10 +178,18 @@ def swap(row, servers, old):
             flags += " " + row.remedy
         else:
             shell(row.remedy)
-    checks = [it.run(f"{flags} --check") for it in servers]
-    assert not any(code for code, _ in checks), checks
-    plan = checks[0][1]
-    assert ("ZooKeeper agrees" if is_live else "did not answer") in plan, plan
+    if row.losses:
+        expect_losses(servers[0], flags, row.losses)
+    if row.saves:
+        plan = [save(row, it, flags) for it in servers][0]
+    else:
+        plan = check(servers[0], f"{flags} --verbose")
+    for server in servers:
+        check(server, flags)
+    for override, losses in row.overrides.items():
+        expect_losses(servers[0], f"{flags} {override}", losses)
+    assert ("ZooKeeper agrees" if is_live else "no ZooKeeper process") in plan, plan
+    assert is_live or "agrees" not in plan, plan
     if is_live:
         stop(old)
     for server in servers:
@@ -156,7 +207,7 @@ def compare(row, servers, theirs, plan):
             clients.SECURE_PORT,
         ):
             assert not clients.is_served(port, "/api/v1/znodes/open", hosts[0]), port
-        if not (port > 10_000 and hosts == ["127.0.0.1"] and "listens on 127.0.0.1:0 " in plan):
+        if not (port > 10_000 and hosts == ["127.0.0.1"] and " on 127.0.0.1:0 " in plan):
             ours[f"port {port}"] = hosts
     changes = {
         it: (theirs.get(it), ours.get(it)) for it in theirs | ours if theirs.get(it) != ours.get(it)

@@ -7,8 +7,8 @@ use anyhow::Result;
 use super::{Report, junit, released};
 use crate::install::{self, conda};
 use crate::screen::say;
-use crate::server;
 use crate::step::Step;
+use crate::{server, versus};
 
 /// Lints and renders the chart, and starts the pods of the plain manifest.
 pub(super) fn render(report: &Report, server: &Path) -> Result<()> {
@@ -27,6 +27,7 @@ pub(super) fn roll_out(report: &Report) -> Result<()> {
         &conda::KUBERNETES,
         &server::draft()?,
     )?;
+    let step = step.env("OTTERKEEPER_ZOOKEEPER", versus::zookeeper()?);
     run(report, step.env("OTTERKEEPER_RELEASES", releases));
     Ok(())
 }

@@ -86,7 +86,10 @@ fn shellcheck(what: &str) -> Result<()> {
     let scripts = [
         "deploy/zkServer.sh",
         "deploy/helm/otterkeeper/files/backup.sh",
+        "deploy/helm/otterkeeper/files/bitnami.sh",
+        "deploy/helm/otterkeeper/files/check-rollout.sh",
         "deploy/helm/otterkeeper/files/check-size.sh",
+        "deploy/helm/otterkeeper/files/hook.sh",
         "deploy/helm/otterkeeper/files/serve.sh",
         "tests/zookeeper/deployments/pki.sh",
         "tests/security/key_stores/make.sh",

@@ -27,7 +27,7 @@ pub(super) fn check(options: &Options) -> Result<()> {
         (has_lints, &[SHELLCHECK]),
         (options.has_rest() || has_zookeeper, &[KERBEROS]),
         (goes_beyond_main, &[PROMETHEUS, FAKETIME]),
-        (has_zookeeper, &[JAVA]),
+        (has_zookeeper || options.kubernetes, &[JAVA]),
         (
             goes_beyond_main || options.swap || options.kubernetes,
             &[BUBBLEWRAP],

@@ -3,7 +3,7 @@
 
 # If no pod goes, ask nothing: an upgrade or rollback must be able to repair a broken cluster.
 # DNS reveals pods that were added without the chart.
-if [ "${OLD_REPLICAS:-0}" -le "$REPLICAS" ] && ! getent hosts "$NAME-$REPLICAS.$NAME-members"; then
+if [ "${OLD_REPLICAS:-0}" -le "$REPLICAS" ] && ! getent hosts "$NAME-$REPLICAS.$DOMAIN"; then
   exit 0
 fi
 # The members according to the leader. Unlike `cluster config`, this works under enforce-auth.

@@ -13,4 +13,4 @@ for setting in member-secret admin-token; do
     [ -f "$file" ] && set -- "$@" "--accept-$setting=@$file"
   done
 done
-exec otterkeeper serve --id "$id" --advertise "$POD.$NAME-members:8080" "$@"
+exec otterkeeper serve --id "$id" --advertise "$POD.$DOMAIN:8080" "$@"

@@ -8,6 +8,37 @@
 {{- $name }}
 {{- end }}
 
+{{/* The headless Service. After a move from Bitnami's chart, clients keep their names for the pods. */}}
+{{- define "otterkeeper.headless" -}}
+{{ include "otterkeeper.fullname" . }}-{{ if (.Values.bitnami).settingsSecret }}headless{{ else }}members{{ end }}
+{{- end }}
+
+{{/* What follows a pod's name in its address. */}}
+{{- define "otterkeeper.domain" -}}
+{{ include "otterkeeper.headless" . }}
+{{- if .Values.qualifiedNames }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain | default "cluster.local" }}{{ end }}
+{{- end }}
+
+{{- define "otterkeeper.labels" -}}
+{{- $own := dict "app" (include "otterkeeper.fullname" .) }}
+{{- range $key, $value := dict "name" "otterkeeper" "instance" .Release.Name "version" .Chart.AppVersion "managed-by" .Release.Service }}
+{{- $_ := set $own (print "app.kubernetes.io/" $key) $value }}
+{{- end }}
+{{- merge $own (.Values.commonLabels | default dict) | toYaml }}
+{{- end }}
+
+{{/* Takes the context and a component. Only members have `app`, because the Services select it. */}}
+{{- define "otterkeeper.podLabels" -}}
+{{- $root := first . }}
+{{- $labels := merge (dict "app.kubernetes.io/component" (last .)) (include "otterkeeper.labels" $root | fromYaml) ($root.Values.podLabels | default dict) }}
+{{- ternary $labels (omit $labels "app") (eq (last .) "server") | toYaml }}
+{{- end }}
+
+{{/* It changes whenever an upgrade restarts the members. */}}
+{{- define "otterkeeper.templateHash" -}}
+{{ (include (print .Template.BasePath "/statefulset.yaml") . | fromYaml).spec.template | toJson | sha256sum }}
+{{- end }}
+
 {{- define "otterkeeper.tlsMode" -}}
 {{- if not .Values.tls.secretName }}disabled{{ else if .Values.tls.allowPlain }}optional{{ else }}required{{ end }}
 {{- end }}
@@ -18,8 +49,12 @@ automountServiceAccountToken: false
 # The variables for the Services would look like misspelt settings.
 enableServiceLinks: false
 securityContext:
-  {{- toYaml .Values.podSecurityContext | nindent 2 }}
-{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
+  {{- $context := .Values.podSecurityContext }}
+  {{- if .Values.openShift }}
+  {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
+  {{- end }}
+  {{- toYaml $context | nindent 2 }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}
 {{- end }}
@@ -27,10 +62,10 @@ securityContext:
 volumes:
   - { name: tmp, emptyDir: {} }
   - name: secrets
-    secret: { secretName: {{ .Values.existingSecret | default (include "otterkeeper.fullname" .) | quote }} }
+    secret: { secretName: {{ .Values.existingSecret | default (include "otterkeeper.fullname" .) | quote }}{{ if .IsHook }}, optional: true{{ end }} }
   {{- with .Values.tls.secretName }}
   - name: tls
-    secret: { secretName: {{ quote . }} }
+    secret: { secretName: {{ quote . }}{{ if $.IsHook }}, optional: true{{ end }} }
   {{- end }}
   {{- range .Values.extraVolumes }}
   - {{ toJson . }}
@@ -63,6 +98,7 @@ volumeMounts:
 {{- define "otterkeeper.env" -}}
 {{- $name := include "otterkeeper.fullname" . -}}
 - { name: NAME, value: {{ quote $name }} }
+- { name: DOMAIN, value: {{ include "otterkeeper.domain" . | quote }} }
 - name: NAMESPACE
   valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
 - { name: OTTERKEEPER_ADMIN_TOKEN, value: "@/secrets/admin-token" }
@@ -78,8 +114,13 @@ volumeMounts:
 
 {{- define "otterkeeper.jobEnv" -}}
 {{- $name := include "otterkeeper.fullname" . -}}
-# Pod 0 first: the Service may have no ready pod, or still list a member that was just removed.
-- { name: OTTERKEEPER_SERVER, value: "{{ $name }}-0.{{ $name }}-members:8080,{{ $name }}:8080" }
+# Pods first: the Service may have no ready pod, or still list a member that was just removed.
+{{- $pods := "" }}
+{{- /* A wildcard certificate need not cover the Service. */}}
+{{- range until (ternary 1 (int .Values.replicas) (not .Values.qualifiedNames)) }}
+{{- $pods = printf "%s%s-%d.%s:8080," $pods $name . (include "otterkeeper.domain" $) }}
+{{- end }}
+- { name: OTTERKEEPER_SERVER, value: "{{ $pods }}{{ $name }}:8080" }
 {{ include "otterkeeper.env" . }}
 {{- end }}
 

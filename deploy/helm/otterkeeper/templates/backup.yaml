@@ -3,6 +3,8 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ include "otterkeeper.fullname" . }}-backup
+  labels:
+    {{- include "otterkeeper.labels" . | nindent 4 }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
   concurrencyPolicy: Forbid
@@ -12,6 +14,8 @@ spec:
       activeDeadlineSeconds: 3600
       template:
         metadata:
+          labels:
+            {{- include "otterkeeper.podLabels" (list . "backup") | nindent 12 }}
           annotations: {{ toJson .Values.podAnnotations }}
         spec:
           restartPolicy: Never

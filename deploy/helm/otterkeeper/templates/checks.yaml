@@ -1,6 +1,9 @@
 {{- /* Refuses changes that would stop a running cluster or stall its rollout. */}}
 {{- $name := include "otterkeeper.fullname" . }}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and $live (ne $name (dig "spec" "selector" "matchLabels" "app" "" $live)) }}
+{{- fail (printf "the StatefulSet %s is from another chart: to move from Bitnami's, follow docs/kubernetes.md" $name) }}
+{{- end }}
 {{- $replicas := dig "spec" "replicas" 0 $live | int }}
 {{- if and .Release.IsInstall (gt $replicas (int .Values.replicas)) }}
 {{- fail (printf "the StatefulSet %s already has more pods: adopt it with --set replicas=%d" $name $replicas) }}
@@ -15,33 +18,18 @@
 {{- $from := dig "metadata" "annotations" "otterkeeper/tls" $to $live }}
 {{- if and (gt $replicas 0) (ne $from $to) (not (has "optional" (list $from $to))) }}
 {{- fail "members with and without TLS cannot talk: first upgrade with tls.secretName and tls.allowPlain=true" }}
-{{- end -}}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $name }}-check-size
-  annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 0
-  activeDeadlineSeconds: 240
-  template:
-    metadata:
-      annotations: {{ toJson .Values.podAnnotations }}
-    spec:
-      restartPolicy: Never
-      {{- include "otterkeeper.pod" . | nindent 6 }}
-      containers:
-        - {{ include "otterkeeper.container" . | indent 10 | trim }}
-          args:
-            {{- .Files.Get "files/check-size.sh" | list | toYaml | nindent 12 }}
-          env:
-            {{- include "otterkeeper.jobEnv" . | nindent 12 }}
-            - { name: REPLICAS, value: {{ quote .Values.replicas }} }
-            # Read when the job starts, because a rollback runs it without rendering it again.
-            - name: OLD_REPLICAS
-              valueFrom:
-                configMapKeyRef: { name: {{ $name }}-members, key: REPLICAS, optional: true }
-          {{- include "otterkeeper.jobResources" . | nindent 10 }}
+{{- end }}
+{{- with (.Values.bitnami).settingsSecret }}
+{{- $saved := lookup "v1" "Secret" $.Release.Namespace . | dig "data" "otterkeeper.toml" "" | b64dec }}
+{{- $logs := regexFind "(?m)^zookeeper-log-dir = .*" $saved | trimPrefix "zookeeper-log-dir = " | trimAll "\"" }}
+{{- if not $saved }}
+{{- /* Under `helm template`, every lookup is empty. */}}
+{{- if lookup "v1" "Service" $.Release.Namespace $name }}
+{{- fail (printf "there is no Secret %s with the key otterkeeper.toml" .) }}
+{{- end }}
+{{- else if or (regexMatch "(?m)^tls-" $saved) (not (regexMatch "(?m)^zk-listen = .*:2181.$" $saved)) }}
+{{- fail "the chart takes over only a ZooKeeper on port 2181 without TLS: see docs/kubernetes.md" }}
+{{- else if ne $logs ($.Values.bitnami.dataLogDir | default "") }}
+{{- fail (printf "set bitnami.dataLogDir to %q, as ZooKeeper has it" $logs) }}
+{{- end }}
+{{- end }}

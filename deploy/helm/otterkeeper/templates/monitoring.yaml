@@ -4,9 +4,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ $name }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  labels: {{ merge (dict) .Values.monitoring.labels (include "otterkeeper.labels" . | fromYaml) | toJson }}
 spec:
   jobLabel: app
+  # The alerts recognise the members by it, whatever the job is called.
+  podTargetLabels: [app.kubernetes.io/name]
   selector:
     matchLabels: { app: {{ $name }} }
   podMetricsEndpoints:

@@ -3,8 +3,17 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: { app: {{ $name }} }
+  labels:
+    {{- include "otterkeeper.labels" . | nindent 4 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  {{- range $key, $value := pick (.Values.service | default dict) "type" "ipFamilyPolicy" }}
+  {{- if $value }}
+  {{ $key }}: {{ $value }}
+  {{- end }}
+  {{- end }}
   selector: { app: {{ $name }} }
   ports:
     - { name: zookeeper, port: 2181 }
@@ -14,8 +23,9 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}-members
-  labels: { app: {{ $name }} }
+  name: {{ include "otterkeeper.headless" . }}
+  labels:
+    {{- include "otterkeeper.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

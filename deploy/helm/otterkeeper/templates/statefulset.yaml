@@ -1,12 +1,16 @@
-{{- $name := include "otterkeeper.fullname" . -}}
+{{- $name := include "otterkeeper.fullname" . }}
+{{- $bitnami := .Values.bitnami | default dict }}
+{{- $any := ternary "0.0.0.0" "[::]" (not .Values.ipv6) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  labels:
+    {{- include "otterkeeper.labels" . | nindent 4 }}
   annotations:
     otterkeeper/tls: {{ include "otterkeeper.tlsMode" . }}
 spec:
-  serviceName: {{ $name }}-members
+  serviceName: {{ include "otterkeeper.headless" . }}
   replicas: {{ .Values.replicas }}
   # No member is ready before all have started.
   podManagementPolicy: Parallel
@@ -16,7 +20,8 @@ spec:
     matchLabels: { app: {{ $name }} }
   template:
     metadata:
-      labels: { app: {{ $name }} }
+      labels:
+        {{- include "otterkeeper.podLabels" (list . "server") | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
@@ -26,6 +31,9 @@ spec:
       {{- $term = dict "weight" 100 "podAffinityTerm" $term }}
       {{- end }}
       affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity: {{ toJson . }}
+        {{- end }}
         podAntiAffinity:
           {{ .Values.antiAffinity }}DuringSchedulingIgnoredDuringExecution:
             {{- list $term | toYaml | nindent 12 }}
@@ -33,21 +41,38 @@ spec:
       topologySpreadConstraints: {{ toJson . }}
       {{- end }}
       {{- include "otterkeeper.pod" . | nindent 6 }}
+        {{- with $bitnami.settingsSecret }}
+        - { name: swap, secret: { secretName: {{ quote . }} } }
+        {{- end }}
       containers:
         - {{ include "otterkeeper.container" . | indent 10 | trim }}
             - { name: data, mountPath: /data }
+            {{- $script := .Files.Get "files/serve.sh" }}
+            {{- if $bitnami.settingsSecret }}
+            {{- $script = print (.Files.Get "files/bitnami.sh") $script }}
+            # The paths that the saved settings have.
+            - { name: swap, mountPath: /tmp/swap, readOnly: true }
+            - { name: data, mountPath: /bitnami/zookeeper }
+            {{- end }}
+            {{- with $bitnami.dataLogDir }}
+            - { name: data-log, mountPath: {{ quote . }} }
+            {{- end }}
           args:
-            {{- .Files.Get "files/serve.sh" | list | toYaml | nindent 12 }}
+            {{- list $script | toYaml | nindent 12 }}
           envFrom:
             - configMapRef: { name: {{ $name }}-members }
           env:
             {{- include "otterkeeper.env" . | nindent 12 }}
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # Not the Service: `otterkeeper cluster` needs an address that stays with one member.
-            - { name: OTTERKEEPER_SERVER, value: "$(POD).{{ $name }}-members:8080" }
-            {{- $settings := dict "data" "/data/member" "listen" "0.0.0.0:8080" "zk-listen" "0.0.0.0:2181" "auto-join" true "member-secret" "@/secrets/member-secret" }}
+            # Not the Service, which has no pods while there is no leader.
+            - { name: OTTERKEEPER_SERVER, value: "$(POD).{{ include "otterkeeper.domain" . }}:8080" }
+            {{- $settings := dict "data" "/data/member" "listen" (print $any ":8080") "zk-listen" (print $any ":2181") "auto-join" true "member-secret" "@/secrets/member-secret" }}
             {{- $settings = merge $settings .Values.settings }}
+            {{- if not (hasKey $settings "ready-wait-ms") }}
+            {{- /* It outlasts two DNS caches of 30 s in a row. */}}
+            {{- $_ := set $settings "ready-wait-ms" "75000" }}
+            {{- end }}
             {{- /* The Service's other names are private ones, which are always allowed. */}}
             {{- $hosts := list (printf "%s.$(NAMESPACE)" $name) (get $settings "host-name" | join ",") }}
             {{- $_ := set $settings "host-name" (compact $hosts) }}
@@ -61,7 +86,7 @@ spec:
             {{- $_ := set $settings "allow-plain" "clients,members-with-secret" }}
             {{- end }}
             {{- if .Values.monitoring.enabled }}
-            {{- $_ := set $settings "metrics-listen" "0.0.0.0:7000" }}
+            {{- $_ := set $settings "metrics-listen" (print $any ":7000") }}
             {{- end }}
             {{- range $key, $value := $settings }}
             {{- /* Without toJson, a million would become 1e+06. */}}
@@ -89,12 +114,14 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
   volumeClaimTemplates:
+    {{- range list "data" (and $bitnami.dataLogDir "data-log") | compact }}
     - metadata:
-        name: data
+        name: {{ . }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
+        {{- with $.Values.persistence.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: { storage: {{ .Values.persistence.size }} }
+          requests: { storage: {{ $.Values.persistence.size }} }
+    {{- end }}

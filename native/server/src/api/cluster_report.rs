@@ -8,6 +8,7 @@ mod clients;
 mod older;
 mod report;
 mod survey;
+pub(crate) mod warm_up;
 mod watch_place;
 
 use core::cell::RefCell;
@@ -23,6 +24,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
+use self::report::Summarize;
 use super::ms_since_1970;
 use crate::driver::samples::{EVERY, Figures};
 use crate::peer::{NotAsked, Peers};
@@ -56,11 +58,11 @@ pub(crate) enum Question {
 }
 
 /// Answers the questions of members and takes samples, for as long as it is polled.
-pub(crate) async fn answer_members(peers: Peers) {
+pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
     let figures = Rc::new(RefCell::new(Figures::default()));
     let known = Rc::clone(&figures);
     peers.answer_with(Box::new(move |peers, question| {
-        Box::pin(answer(peers, Rc::clone(&known), question))
+        Box::pin(answer(peers, summarize, Rc::clone(&known), question))
     }));
     let mut samples = interval(EVERY);
     samples.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -72,9 +74,14 @@ pub(crate) async fn answer_members(peers: Peers) {
     }
 }
 
-async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) -> Value {
+async fn answer(
+    peers: Peers,
+    summarize: Summarize,
+    figures: Rc<RefCell<Figures>>,
+    question: Value,
+) -> Value {
     match serde_json::from_value(question) {
-        Ok(Question::Report) => json!(report::of_member(&peers)),
+        Ok(Question::Report) => json!(report::of_member(&peers, summarize)),
         Ok(Question::Figures) => json!(figures.borrow().samples()),
         Ok(Question::Sessions(filter)) => clients::own_sessions(&peers, filter).await,
         Ok(Question::Plain(filter)) => clients::own_plain(&peers, filter).await,

@@ -132,8 +132,8 @@ pub(crate) async fn serve_behind(
         }
     };
     let others = port::serve(listener, false, Rc::clone(&gate), routes, SILENCE_LIMIT);
-    let survey = Survey::new(site.peers.clone()).run(wishes);
-    let answers = answer_members(site.peers.clone());
+    let survey = Survey::new(site.peers.clone(), status::for_members).run(wishes);
+    let answers = answer_members(site.peers.clone(), status::for_members);
     tokio::join!(
         run_calls,
         others,

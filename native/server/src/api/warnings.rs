@@ -28,6 +28,8 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     }
     peers.life(|life, node| {
         warnings.extend(node.and_then(|node| peers.memory_warning(node)));
+        let distance = node.and_then(|node| peers.distance_warning(node));
+        warnings.extend(distance.map(of_kind("distance")));
         warnings.extend(life.twin_alarm().map(of_kind("twin")));
         let risk = node.and_then(|node| life.founding_risk(node));
         warnings.extend(risk.map(of_kind(Warning::COULD_FOUND_RIVAL)));

@@ -14,6 +14,7 @@ pub(super) async fn bind(
 ) -> anyhow::Result<TcpListener> {
     if dual_stack.contains(&flag.trim_start_matches('-'))
         && let Ok(wildcard) = address.parse::<SocketAddr>()
+        && wildcard.ip().is_unspecified()
     {
         match both_families(wildcard.port()) {
             // IPv6 is off on this machine.

@@ -41,7 +41,7 @@ impl ClientPorts {
             Some(Port {
                 flag,
                 address: address.clone()?,
-                dual_stack: server.dual_stack.clone(),
+                dual_stack: server.predecessor.dual_stack.clone(),
                 gate: gate.for_zookeeper(tls),
                 listener: None,
             })

@@ -53,6 +53,9 @@ impl Source {
                 tree.count(),
                 tree.zxid()
             ))?;
+            if let Some(note) = tree.oversized(server.node.request_bytes) {
+                say(&note)?;
+            }
             tree.add_mark();
             let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
             let data = new_cluster::of_zookeeper(machine.into_mirror(), last, stamp);

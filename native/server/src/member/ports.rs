@@ -42,7 +42,7 @@ impl Ports {
         for warning in warnings::of_settings(&server.security) {
             tracing::warn!("{}", warning.message);
         }
-        let (shared, dual_stack) = (shared_port(server), &server.dual_stack);
+        let (shared, dual_stack) = (shared_port(server), &server.predecessor.dual_stack);
         let http = match shared {
             Some((_, everywhere)) => bind("--commands-listen", everywhere, dual_stack).await?,
             None => bind("--listen", &server.listen, dual_stack).await?,

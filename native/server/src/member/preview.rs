@@ -17,26 +17,58 @@ use crate::storage::identity::Identity;
 /// system znodes.
 const SYSTEM_ZNODES: u64 = 4;
 
-pub(super) fn lines(server: &Setup, mut start: Start) -> anyhow::Result<Vec<String>> {
-    let mut config_acl = None;
-    let mut lines = data(server, &mut start, &mut config_acl)?;
-    lines.extend(addresses(server));
-    lines.extend([clients(server), administrators(server, config_acl)]);
-    lines.extend(
-        start
-            .predecessor
-            .differences
-            .iter()
-            .map(|it| format!("will differ: {it}")),
-    );
-    Ok(lines)
+const LONGER_SESSIONS: &str = "a dead client's session and ephemeral znodes last a third longer \
+    than its timeout; if that matters, as for BookKeeper, set --session-max-ms to 70 % of it";
+
+#[derive(Default)]
+pub(super) struct Preview {
+    pub(super) plan: Vec<String>,
+    pub(super) differences: Vec<String>,
+    /// What does not affect this deployment.
+    pub(super) details: Vec<String>,
+    /// Whether this start takes the place of a ZooKeeper server.
+    pub(super) is_swap: bool,
+    /// ZooKeeper's answer to `srvr`, if the files match it.
+    pub(super) confirmed: Option<Served>,
+    /// How far the files go.
+    pub(super) zxid: u64,
+    config_acl: Option<Vec<Acl>>,
+    has_hard_quotas: bool,
 }
 
-fn data(
-    server: &Setup,
-    start: &mut Start,
-    config_acl: &mut Option<Vec<Acl>>,
-) -> anyhow::Result<Vec<String>> {
+impl Preview {
+    pub(super) fn new(server: &Setup, mut start: Start) -> anyhow::Result<Self> {
+        let mut preview = Self::default();
+        preview.plan = data(server, &mut start, &mut preview)?;
+        preview.plan.extend([
+            format!(
+                "listens on {}",
+                Vec::from_iter(addresses(server)).join("; on ")
+            ),
+            clients(server),
+            administrators(server, preview.config_acl.take()),
+        ]);
+        let old = start.predecessor;
+        let (mut major, mut minor) = (old.differences, old.minor_differences);
+        if preview.is_swap {
+            major.insert(0, LONGER_SESSIONS.into());
+        }
+        if old.ignores_quotas {
+            let list = if preview.has_hard_quotas {
+                &mut major
+            } else {
+                &mut minor
+            };
+            list.push("hard quotas are enforced".into());
+        }
+        let announce = |how: String| format!("will differ: {how}");
+        preview.differences.extend(major.into_iter().map(announce));
+        preview.details.extend(minor.into_iter().map(announce));
+        Ok(preview)
+    }
+}
+
+fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Result<Vec<String>> {
     if start.has_cluster {
         let mut lines = vec![format!(
             "will use its own data in {}",
@@ -75,12 +107,10 @@ fn data(
         if let Report::Unknown(why) = &survey.report {
             bail!("ZooKeeper's data cannot be imported: {why}");
         }
-        let evidence = match answer {
-            None => "ZooKeeper did not answer `srvr`, so nothing confirms that these are its files"
-                .into(),
-            Some(it) if agrees(survey.state, it) => {
-                format!("the running ZooKeeper agrees: {}", describe(it))
-            }
+        preview.is_swap = true;
+        match answer {
+            None => {}
+            Some(it) if agrees(survey.state, it) => preview.confirmed = answer,
             // With syncEnabled=false, an observer logs nothing.
             Some(it) if start.predecessor.observers.contains_key(&server.node.id) => {
                 return Ok(vec![format!(
@@ -102,21 +132,22 @@ fn data(
                 std::thread::sleep(Duration::from_millis(500));
                 continue;
             }
-        };
-        *config_acl = survey.config_acl;
-        let mut lines = vec![survey.summary, evidence];
+        }
+        // A transaction that is only logged may still be dropped.
+        preview.zxid = survey.state.zxid.min(answer.map_or(u64::MAX, |it| it.zxid));
+        (preview.config_acl, preview.has_hard_quotas) = (survey.config_acl, survey.has_hard_quotas);
         if server.members.len() > 1 {
-            lines.push(
+            preview.details.push(
                 "if any voter has data, all get the newest, provided that a majority has sound \
-             files"
+                 files"
                     .into(),
             );
         }
-        return Ok([lines, survey.notes].concat());
+        return Ok([vec![survey.summary], survey.notes].concat());
     }
 }
 
-fn describe(Served { zxid, znodes }: Served) -> String {
+pub(super) fn describe(Served { zxid, znodes }: Served) -> String {
     format!("{znodes} znodes as of zxid {zxid:#x}")
 }
 
@@ -159,12 +190,12 @@ fn addresses(server: &Setup) -> impl Iterator<Item = String> {
         ),
     ];
     ports.into_iter().filter_map(|(setting, address, purpose)| {
-        let families = if server.dual_stack.contains(&setting) {
+        let families = if server.predecessor.dual_stack.contains(&setting) {
             " (IPv4 and IPv6)"
         } else {
             ""
         };
-        Some(format!("listens on {}{families} for {purpose}", address?))
+        Some(format!("{}{families} for {purpose}", address?))
     })
 }
 

@@ -57,12 +57,8 @@ pub(super) struct Start {
 }
 
 impl Start {
-    pub(super) fn check(
-        server: &Setup,
-        predecessor: Predecessor,
-        intent: &Intent,
-    ) -> anyhow::Result<Self> {
-        let mut settings = settings(server);
+    pub(super) fn check(server: &Setup, intent: &Intent) -> anyhow::Result<Self> {
+        let (mut settings, predecessor) = (settings(server), server.predecessor.clone());
         // If the directory is unreadable, locking it gives the better message.
         let stored = record::read(&server.data, settings.id).ok().flatten();
         let history = stored.as_ref().and_then(|it| it.history());
@@ -113,7 +109,12 @@ impl Start {
         };
         check::member_certificate(server)?;
         self.dates = Some(directories.dates());
-        let survey = directories.survey(server.allows_incomplete)?;
+        let survey = directories.survey(server)?;
+        ensure!(
+            !self.predecessor.lacks_client_port || matches!(survey.report, Report::Empty),
+            "the settings have no client port, so no ZooKeeper client could connect: add \
+             clientPort, or set --zk-listen to an address or to `off`"
+        );
         // In an ensemble, the other voters may make up for these files.
         if let Report::Unknown(why)
         | Report::Data {

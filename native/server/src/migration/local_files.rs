@@ -15,7 +15,7 @@ use super::directory::Server;
 use super::plan::{needs_consent, plan};
 use super::probe::Served;
 use super::tree::Tree;
-use crate::settings::Predecessor;
+use crate::settings::{Predecessor, Setup};
 use crate::storage::{identity, new_cluster};
 
 /// A server's `dataDir`, and its `dataLogDir` if it has one.
@@ -34,6 +34,7 @@ pub(crate) struct Survey {
     pub(crate) notes: Vec<String>,
     /// The ACL of `/zookeeper/config`, if the data could be read.
     pub(crate) config_acl: Option<Vec<Acl>>,
+    pub(crate) has_hard_quotas: bool,
 }
 
 impl<'a> Directories<'a> {
@@ -41,7 +42,7 @@ impl<'a> Directories<'a> {
     ///
     /// # Errors
     /// If a directory cannot be listed. Damage goes into the report.
-    pub(crate) fn survey(self, allows_incomplete: bool) -> anyhow::Result<Survey> {
+    pub(crate) fn survey(self, server: &Setup) -> anyhow::Result<Survey> {
         let servers = [Server::of(self.0)?];
         let mut survey = Survey {
             report: Report::Empty,
@@ -57,6 +58,7 @@ impl<'a> Directories<'a> {
             ),
             notes: Vec::new(),
             config_acl: None,
+            has_hard_quotas: false,
         };
         let mut doubts = Vec::new();
         match (!servers[0].is_empty()).then(|| plan(&servers, &ProgressBar::hidden())) {
@@ -65,9 +67,12 @@ impl<'a> Directories<'a> {
             Some(Ok(plan)) => {
                 (doubts, survey.notes, survey.files.position) =
                     (plan.doubts, plan.notes, Some(plan.position));
-                let prepared = plan
-                    .source
-                    .and_then(|(_, found)| self.prepare(found.tree, &mut survey));
+                let prepared = plan.source.and_then(|(_, found)| {
+                    survey
+                        .notes
+                        .extend(found.tree.oversized(server.node.request_bytes));
+                    self.prepare(found.tree, &mut survey)
+                });
                 let damage = prepared.err().map(|error| format!("{error:#}"));
                 survey.report = Report::Data {
                     position: plan.position,
@@ -76,7 +81,16 @@ impl<'a> Directories<'a> {
                 };
             }
         }
-        if allows_incomplete {
+        let is_read = survey.data.is_some() || servers[0].is_empty();
+        if is_read && survey.state.zxid < self.0.least_zxid {
+            doubts.push(format!(
+                "the check saw zxid {:#x}, which the files in {} do not reach (are its volumes \
+                 mounted?)",
+                self.0.least_zxid,
+                self.names()
+            ));
+        }
+        if server.allows_incomplete {
             survey.notes.extend(doubts);
         } else if !doubts.is_empty() {
             (survey.report, survey.data) = (Report::doubtful(needs_consent(&doubts)), None);
@@ -100,6 +114,10 @@ impl<'a> Directories<'a> {
         let (machine, last, stamp) = tree.into_machine(identity::random()?)?;
         let config = machine.stored_at(path::CONFIG).and_then(|it| it.acl);
         survey.config_acl = Some(config.unwrap_or_default().to_vec());
+        survey.has_hard_quotas = machine
+            .tree()
+            .quotas()
+            .any(|(_, it, _)| it.hard != (None, None));
         survey.data = Some(new_cluster::of_zookeeper(machine, last, stamp).with_sessions(kept));
         survey.state = Served { zxid, znodes };
         survey.summary = format!(

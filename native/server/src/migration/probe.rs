@@ -52,14 +52,18 @@ pub(crate) struct Served {
 }
 
 /// Asks the server that listens at this address, which may be a wildcard.
-pub(crate) fn served(address: &str) -> Option<Served> {
+pub(super) fn answer(address: &str, word: &str) -> Option<String> {
     let stream = resolve(address).into_iter().find_map(|mut socket| {
         if socket.ip().is_unspecified() {
             socket.set_ip([127, 0, 0, 1].into());
         }
         TcpStream::connect_timeout(&socket, PATIENCE).ok()
     })?;
-    let answer = ask(stream, b"srvr", 5 * PATIENCE)?;
+    ask(stream, word.as_bytes(), 5 * PATIENCE)
+}
+
+pub(crate) fn served(address: &str) -> Option<Served> {
+    let answer = answer(address, "srvr")?;
     let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
     Some(Served {
         zxid: u64::from_str_radix(value("Zxid: 0x")?, 16).ok()?,

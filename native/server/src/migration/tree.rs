@@ -77,6 +77,20 @@ impl Tree {
         self.znodes.len()
     }
 
+    /// Names the setting to raise if the largest znode would not fit into a request.
+    pub fn oversized(&self, request_bytes: u32) -> Option<String> {
+        /// The header of a `setData`, its two lengths and the version.
+        const OVERHEAD: usize = 20;
+        let sizes = self.znodes.iter().map(|(path, znode)| {
+            let data = znode.data.as_deref().unwrap_or_default();
+            (OVERHEAD + path.len() + data.len(), path)
+        });
+        let (bytes, path) = sizes.max()?;
+        (bytes > request_bytes as usize).then(|| {
+            format!("{path} is too large to rewrite unless --request-bytes is at least {bytes}")
+        })
+    }
+
     /// The ensemble's configuration. It is empty for a standalone server, and before ZooKeeper 3.5.
     pub fn configuration(&self) -> String {
         let znode = self.znodes.get(path::CONFIG);

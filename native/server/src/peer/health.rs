@@ -41,6 +41,9 @@ impl Peers {
             if let Some(unfit) = self.check_clocks(&mut wrong) {
                 hub.notify(NodeInput::WrongClocks(unfit));
             }
+            if let Some(sentence) = hub.with_view(|view| self.distance_warning(view)) {
+                self.0.warnings.warn_of("distance", &sentence);
+            }
             hub.notify(NodeInput::ProbeLeader);
             let present = hub.with_view(|view| view.outage());
             if let Some(new) = present.filter(|it| present != outage && *it != Outage::NoLeader) {

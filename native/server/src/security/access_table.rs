@@ -83,6 +83,7 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("GET",    "/api/v1/leader",               Status),
     ("GET",    "/api/v1/members",              Status),
     ("GET",    "/api/v1/members/{id}",         Status),
+    ("GET",    "/api/v1/members/{id}/may-stop", Status),
     ("GET",    "/api/v1/sessions",             Clients("cons")),
     ("GET",    "/api/v1/watches",              Clients("wchp")),
     ("GET",    "/commands/{command}",          Command),

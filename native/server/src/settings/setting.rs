@@ -66,6 +66,10 @@ impl Setting {
         format!("OTTERKEEPER_{}", self.name.to_uppercase().replace('-', "_"))
     }
 
+    pub(super) fn is_secret(&self) -> bool {
+        matches!(self.value, Value::Secret(_)) || ["sasl-user", "super-digest"].contains(&self.name)
+    }
+
     /// Type and range of the value.
     #[must_use]
     pub fn range(&self) -> String {

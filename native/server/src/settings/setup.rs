@@ -10,6 +10,7 @@ use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::lifecycle::Uid;
 use tracing::Level;
 
+use super::predecessor::Predecessor;
 use crate::api::zookeeper::{Users, four_letter_words};
 use crate::driver::ClientLimits;
 use crate::driver::backup::Schedule;
@@ -79,8 +80,9 @@ pub struct Setup {
     pub(crate) clickhouse_extensions: bool,
     /// Consent to a first start with doubtful files of ZooKeeper.
     pub(crate) allows_incomplete: bool,
-    /// The settings in which 0.0.0.0 stands for IPv6 too.
-    pub(crate) dual_stack: Vec<&'static str>,
+    pub(crate) predecessor: Predecessor,
+    /// How long a starting member stays unready while it does not reach the other voters.
+    pub(crate) ready_wait: Duration,
     pub(crate) backups: Schedule,
     pub(crate) memory_bytes: Option<u64>,
     pub(crate) scrub_interval: Duration,
@@ -118,7 +120,8 @@ impl Setup {
             replace_after: Duration::ZERO,
             cluster_id: None,
             allows_incomplete: false,
-            dual_stack: Vec::new(),
+            predecessor: Predecessor::default(),
+            ready_wait: Duration::ZERO,
             discovery: Span(0),
             clickhouse_extensions: false,
             backups: Schedule::default(),

@@ -6,6 +6,7 @@ mod logins;
 mod network;
 mod protection;
 mod storage;
+mod swap;
 mod timing;
 
 use core::fmt::Write as _;
@@ -23,6 +24,7 @@ const GROUPS: &[&[Setting]] = &[
     timing::SETTINGS,
     clients::SETTINGS,
     storage::SETTINGS,
+    swap::SETTINGS,
 ];
 
 /// All settings, in the order of `--help`.

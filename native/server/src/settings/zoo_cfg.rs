@@ -14,6 +14,7 @@ mod keys;
 mod latin1;
 mod launchers;
 mod quorum;
+mod running;
 mod server_line;
 mod shell;
 mod sources;
@@ -29,6 +30,7 @@ use anyhow::{Context, bail};
 use self::draft::Draft;
 pub use self::draft::Surroundings;
 pub(crate) use self::quorum::QuorumTls;
+pub(crate) use self::running::Running;
 use self::server_line::ServerLine;
 use self::steps::members::{self, Ensemble};
 use self::steps::{access, admin_server, limits, monitoring, ports, tls};
@@ -39,8 +41,10 @@ use super::{Predecessor, properties};
 pub struct ZooCfg {
     /// Values by the names of this server's settings.
     pub(super) settings: BTreeMap<&'static str, Vec<String>>,
-    /// What has no effect here or works differently, each with the reason.
+    /// What works differently here, each with the reason.
     pub(crate) notes: Vec<String>,
+    /// The same for the keys that have no effect, and need none.
+    pub(crate) unused_keys: Vec<String>,
     pub(crate) predecessor: Predecessor,
 }
 
@@ -59,8 +63,34 @@ impl ZooCfg {
     /// If a file cannot be read, or a key is refused. All refusals are listed together.
     pub fn read(path: &Path, around: &Surroundings) -> anyhow::Result<Self> {
         let (mut draft, ensemble) = identify(path, around)?;
-        translate(&mut draft, &ensemble, path)?;
+        translate(&mut draft, &ensemble, path, None)?;
         Self::finish(draft, path)
+    }
+
+    /// As `read`, with the flags of the running process instead of those of its launcher.
+    pub(crate) fn observed(
+        path: &Path,
+        around: &Surroundings,
+        running: &Running,
+    ) -> anyhow::Result<Self> {
+        let (mut draft, ensemble) = identify(path, around)?;
+        translate(&mut draft, &ensemble, path, Some(running))?;
+        Self::finish(draft, path)
+    }
+
+    /// The settings that match the process, regardless of refusals and of the operator's own.
+    pub(super) fn of_process_alone(
+        around: &Surroundings,
+        running: &Running,
+    ) -> anyhow::Result<BTreeMap<&'static str, Vec<String>>> {
+        let alone = Surroundings {
+            variables: running.process.variables.clone(),
+            ignored: around.ignored,
+            given: &|_| None,
+        };
+        let (mut draft, ensemble) = identify(&running.file, &alone)?;
+        translate(&mut draft, &ensemble, &running.file, Some(running))?;
+        Ok(draft.settings)
     }
 
     /// As `read`, for commands that open no port. They lack the server's flags, so only what concerns its number and
@@ -71,7 +101,7 @@ impl ZooCfg {
     pub fn place(path: &Path, around: &Surroundings) -> anyhow::Result<Self> {
         let (mut draft, ensemble) = identify(path, around)?;
         let of_place = draft.wrong.len();
-        translate(&mut draft, &ensemble, path)?;
+        translate(&mut draft, &ensemble, path, None)?;
         draft.wrong.truncate(of_place);
         Self::finish(draft, path)
     }
@@ -94,6 +124,7 @@ impl ZooCfg {
         Ok(Self {
             settings: draft.settings,
             notes: draft.notes,
+            unused_keys: draft.unused_keys,
             predecessor: draft.predecessor,
         })
     }
@@ -127,8 +158,19 @@ fn identify<'a>(path: &Path, around: &'a Surroundings) -> anyhow::Result<(Draft<
     Ok((draft, ensemble))
 }
 
-fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Result<()> {
-    jvm::add_properties(draft, path)?;
+fn translate(
+    draft: &mut Draft,
+    ensemble: &Ensemble,
+    path: &Path,
+    running: Option<&Running>,
+) -> anyhow::Result<()> {
+    if let Some(running) = running {
+        jvm::add_properties(draft, &running.flags);
+        running.amend(draft);
+    } else {
+        let flags = launchers::flags(draft, path)?;
+        jvm::add_properties(draft, &flags);
+    }
     members::translate(draft, ensemble);
     admin_server::translate(draft, ensemble.is_distributed);
     let clients = ports::translate(draft, ensemble);

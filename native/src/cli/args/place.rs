@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::error::ErrorKind;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::lifecycle::{Intent, Uid};
@@ -48,10 +48,24 @@ impl SettingsFiles {
         flags: Settings,
         translate: fn(&Path, &Surroundings) -> anyhow::Result<ZooCfg>,
     ) -> anyhow::Result<(Settings, ZooCfg)> {
+        self.with_sources(flags, |given, zoo_cfg, around| {
+            let cfg = zoo_cfg.map(|file| translate(file, around)).transpose()?;
+            let cfg = cfg.unwrap_or_default();
+            Ok((given.clone().over_zoo_cfg(&cfg), cfg))
+        })
+    }
+
+    /// Calls `read` with the operator's own settings, and with what it takes to read ZooKeeper's.
+    pub(crate) fn with_sources<T>(
+        &self,
+        flags: Settings,
+        read: impl FnOnce(&Settings, Option<&Path>, &Surroundings) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
         let settings = flags.over_file(self.config.as_ref())?;
-        let Some(file) = &self.zoo_cfg else {
-            return Ok((settings, ZooCfg::default()));
-        };
+        ensure!(
+            !settings.is_pinned() || self.zoo_cfg.is_none(),
+            "the settings in --config are pinned, and replace ZooKeeper's: unset --zoo-cfg"
+        );
         let text = |text: OsString| text.to_string_lossy().into_owned();
         let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
         let around = Surroundings {
@@ -59,8 +73,7 @@ impl SettingsFiles {
             ignored: &self.zoo_cfg_ignore,
             given: &|name| settings.given(name).map(str::to_owned),
         };
-        let cfg = translate(file, &around)?;
-        Ok((settings.over_zoo_cfg(&cfg), cfg))
+        read(&settings, self.zoo_cfg.as_deref(), &around)
     }
 }
 
@@ -86,6 +99,11 @@ pub(crate) struct Place {
 impl PlaceArgs {
     pub(crate) fn zoo_cfg(&self) -> anyhow::Result<ZooCfg> {
         Ok(self.settings()?.1)
+    }
+
+    /// The server's limit, or the default if its settings are unusable.
+    pub(crate) fn request_bytes(&self) -> u32 {
+        self.settings().unwrap_or_default().0.request_bytes()
     }
 
     fn settings(&self) -> anyhow::Result<(Settings, ZooCfg)> {

@@ -2,6 +2,7 @@
 
 mod leader;
 mod level;
+mod may_stop;
 mod members;
 mod operator;
 mod pending;
@@ -48,6 +49,8 @@ enum Command {
     /// Disconnect a session and stop renewing it. Its locks are released when its timeout has
     /// passed.
     EndSession(sessions::End),
+    /// Check that the cluster would keep accepting writes without a member. Exits with 1 if not.
+    MayStop(may_stop::Args),
     /// Transfer leadership to another member.
     Transfer(transfer::Args),
     /// Add one or all of the empty servers waiting to join. Each becomes a voter once it has caught up with the log.
@@ -83,6 +86,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         }
         Command::Sessions(operator) => sessions::list(&operator),
         Command::EndSession(args) => sessions::end(&args),
+        Command::MayStop(args) => may_stop::run(&args),
         Command::Transfer(args) => transfer::run(args),
         Command::Add(args) => members::add(args),
         Command::Replace(args) => members::replace(&args),
@@ -133,6 +137,9 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
 
 fn as_json((server, answer): (&String, &Result<Answer, NoStatus>)) -> Value {
     match answer {
+        Ok(answer) if answer.relayed.is_some() => {
+            json!({ "server": server, "status": answer.json, "relayed": true })
+        }
         Ok(answer) => json!({ "server": server, "status": answer.json }),
         Err(why) => json!({ "server": server, "error": why.to_string() }),
     }

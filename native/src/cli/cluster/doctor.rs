@@ -14,7 +14,8 @@ use serde_json::json;
 
 use super::admin::pending_changes;
 use super::admin::survey::{
-    Answers, NoStatus, is_in, refusals, several_clusters, stale_addresses, statuses, survey,
+    Answers, NoStatus, is_in, reachable, refusals, several_clusters, stale_addresses, statuses,
+    survey,
 };
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
@@ -146,12 +147,25 @@ fn examine(answers: &Answers) -> Vec<Finding> {
             .map(|text| (Level::Warning, text)),
     );
     findings.extend(statuses(answers).flat_map(warnings));
+    // A relayed status has no paths.
+    findings.extend(reachable(answers).find_map(|(_, status)| largest_subtrees(status)));
     findings.extend(
-        running
+        answers
             .iter()
-            .find_map(|(_, status)| largest_subtrees(status)),
+            .filter_map(|(server, it)| Some(relayed(server, it.as_ref().ok()?.relayed.as_ref()?))),
     );
     findings
+}
+
+fn relayed(server: &str, why: &NoStatus) -> Finding {
+    let level = match why {
+        NoStatus::Down(_) => Level::Good,
+        NoStatus::Refused(_) => Level::Warning,
+    };
+    (
+        level,
+        format!("{server} was asked through another member ({why})"),
+    )
 }
 
 /// The state of a server that waits for something, unless another finding covers it.

@@ -94,7 +94,11 @@ async fn gather(
     let mut wants_data = args.with_data;
     out.write_all(&begin())?;
     for (server, _) in members {
-        if let Err(why) = &answers[server] {
+        if let Err(why)
+        | Ok(Answer {
+            relayed: Some(why), ..
+        }) = &answers[server]
+        {
             silent.push((server.clone(), why.to_string()));
             continue;
         }

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use clap::CommandFactory;
 use otterkeeper_server::member::Launch;
+use otterkeeper_server::member::review::Review;
 use otterkeeper_server::migration::follower::Follower;
 use otterkeeper_server::settings::{Settings, Setup};
 
@@ -25,6 +26,8 @@ pub(crate) struct Args {
     /// settings as TOML without secrets, and exit.
     #[arg(long)]
     pub(crate) check: bool,
+    #[command(flatten)]
+    review: Review,
     /// Set by `otterkeeper dev`: the proxy for all connections to other members.
     #[arg(long, hide = true, value_name = "ADDRESS")]
     peer_proxy: Option<SocketAddr>,
@@ -38,21 +41,22 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
         print_error(&format!("{error:#}; see `otterkeeper serve --help`"));
         ExitCode::from(MISUSED)
     };
-    let prepared = args.files.below(args.settings).and_then(|(settings, cfg)| {
-        Ok((settings.to_toml(), Launch::new(settings, cfg, follower)?))
-    });
-    let (text, launch) = match prepared {
-        Ok(prepared) => prepared,
-        Err(error) => return Ok(misused(error)),
-    };
-    if !args.check {
-        return launch.run(&misspelt_variables(), colours(), args.peer_proxy);
+    if args.check {
+        let verdict = args
+            .files
+            .with_sources(args.settings, |given, zoo_cfg, around| {
+                args.review.run(given, zoo_cfg, around, follower)
+            });
+        return Ok(verdict.map_or_else(misused, |text| {
+            print!("{text}");
+            ExitCode::SUCCESS
+        }));
     }
-    Ok(launch.check().map_or_else(misused, |notes| {
-        notes.iter().for_each(|note| println!("# {note}"));
-        print!("{text}");
-        ExitCode::SUCCESS
-    }))
+    let sources = args.files.below(args.settings);
+    match sources.and_then(|(settings, cfg)| Launch::new(settings, cfg, follower)) {
+        Ok(launch) => launch.run(&misspelt_variables(), colours(), args.peer_proxy),
+        Err(error) => Ok(misused(error)),
+    }
 }
 
 /// The checked settings.

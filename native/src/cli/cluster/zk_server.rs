@@ -47,7 +47,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let layout = || {
         let script = args.script.as_deref();
         let layout = Layout::find(args.config.as_deref(), script, args.file.as_deref())?;
-        eprintln!("Using config: {}", layout.zoo_cfg.display());
+        eprintln!("Using config: {}", layout.source().1.display());
         anyhow::Ok(layout)
     };
     let is_done = match args.action {
@@ -67,8 +67,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         Action::PrintCmd => {
             let layout = layout()?;
             let (program, log) = (std::env::current_exe()?, layout.log_file()?);
-            let [program, file, log] = [&program, &layout.zoo_cfg, &log].map(|path| path.display());
-            println!("\"{program}\" serve --zoo-cfg \"{file}\" >> \"{log}\" 2>&1 < /dev/null");
+            let (flag, file) = layout.source();
+            let [program, file, log] = [&program, &file, &log].map(|path| path.display());
+            println!("\"{program}\" serve {flag} \"{file}\" >> \"{log}\" 2>&1 < /dev/null");
             true
         }
         Action::Version => {

@@ -251,6 +251,13 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
         ],
     ),
     (
+        "cluster may-stop",
+        [
+            "cluster may-stop 2 --wait 2m",
+            "cluster may-stop --server 10.0.0.1:8080",
+        ],
+    ),
+    (
         "cluster raise-level",
         [
             "cluster raise-level",

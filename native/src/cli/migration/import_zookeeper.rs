@@ -58,7 +58,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         ..
     } = found;
     bar.finish_and_clear();
-    for remark in notes {
+    for remark in notes
+        .into_iter()
+        .chain(tree.oversized(args.place.request_bytes()))
+    {
         writeln!(out, "note: {remark}")?;
     }
     let ensemble = ClientPorts::parse(&tree.configuration()).unwrap_or_default();

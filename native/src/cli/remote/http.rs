@@ -40,12 +40,15 @@ pub(crate) async fn exchange_within(
     (method, path): (&str, &str),
     users: &[String],
 ) -> Result<(u16, String), String> {
-    let request = Request::builder()
+    let mut request = Request::builder()
         .method(method)
         .uri(path)
         .header(header::ACCEPT, "application/json")
         .header(header::CONTENT_LENGTH, "0")
         .header(header::CONNECTION, "close");
+    if let Some(cluster) = &access.cluster {
+        request = request.header(otterkeeper_api::CLUSTER_HEADER, cluster);
+    }
     let request = authorize(request, access, users.iter().map(String::as_str))?;
     otterkeeper_client::resolve(server)
         .await

@@ -45,6 +45,9 @@ pub(crate) struct Access {
         help_heading = HEADING
     )]
     admin_token: Option<String>,
+    /// The only cluster that may carry out requests.
+    #[arg(skip)]
+    pub(crate) cluster: Option<String>,
 }
 
 impl Access {
@@ -62,6 +65,7 @@ impl Access {
             tls_cert,
             tls_key,
             admin_token: self.admin_token.or(token),
+            cluster: self.cluster,
         }
     }
 

@@ -3,7 +3,7 @@
 use otterkeeper_api::Decimal;
 use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
-use otterkeeper_api::status::Lifecycle;
+use otterkeeper_api::status::{Lifecycle, Summary};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::members::MemberRole;
 use otterkeeper_node::node::{PeerState, View};
@@ -26,9 +26,12 @@ pub(super) struct Answer {
     pub(super) report: Option<Report>,
 }
 
-pub(super) fn of_member(peers: &Peers) -> Answer {
+/// Supplies this member's status, which the HTTP API defines.
+pub(super) type Summarize = fn(&Peers, &NodeHandle) -> Summary;
+
+pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
     let node = peers.node();
-    let report = node.map(|hub| of_node(peers, &hub));
+    let report = node.map(|hub| of_node(peers, &hub, summarize(peers, &hub)));
     let state = match report {
         Some(_) => State::Running,
         None => state_without_node(peers),
@@ -36,7 +39,7 @@ pub(super) fn of_member(peers: &Peers) -> Answer {
     Answer { state, report }
 }
 
-fn of_node(peers: &Peers, hub: &NodeHandle) -> Report {
+fn of_node(peers: &Peers, hub: &NodeHandle, status: Summary) -> Report {
     let (totals, usage) = (Totals::read(hub), Usage::read());
     let (disk_nearly_full, only_deletes) = peers.lacks_room();
     let (connections, changes) = (hub.connections(), changes(&hub.role_changes()));
@@ -73,6 +76,7 @@ fn of_node(peers: &Peers, hub: &NodeHandle) -> Report {
         syncs: Some(totals.syncs.all),
         disk_nearly_full: Some(disk_nearly_full),
         only_deletes: Some(only_deletes),
+        status: Some(Box::new(status)),
         links: links(&view, peers),
         changes: Some(changes),
     })

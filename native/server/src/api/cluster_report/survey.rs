@@ -18,13 +18,13 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::spawn_local;
 use tokio::time::{sleep_until, timeout_at};
 
-use super::report::{self, Answer, standing_name, state_without_node};
+use super::report::{self, Answer, Summarize, standing_name, state_without_node};
 use super::{Question, ms_since_1970, older};
 use crate::driver::NodeHandle;
 use crate::peer::{NotAsked, Peers};
 
 /// Time between two looks at the cluster.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const LOOK_EVERY: Duration = Cluster::REUSED_FOR;
 /// How long a look waits for a member that has answered lately, and for one that has not.
 const PATIENCE: Duration = Duration::from_millis(250);
 const FIRST_PATIENCE: Duration = Duration::from_secs(1);
@@ -52,6 +52,7 @@ pub(crate) enum Wish {
 /// What is known of the other members.
 pub(crate) struct Survey {
     peers: Peers,
+    summarize: Summarize,
     asked: BTreeMap<NodeId, Asked>,
     /// The last state, and when it was made.
     last: Option<(Instant, Bytes)>,
@@ -69,9 +70,10 @@ struct Asked {
 }
 
 impl Survey {
-    pub(crate) fn new(peers: Peers) -> Self {
+    pub(crate) fn new(peers: Peers, summarize: Summarize) -> Self {
         Self {
             peers,
+            summarize,
             asked: BTreeMap::new(),
             last: None,
         }
@@ -149,7 +151,11 @@ impl Survey {
         }
         join_all(self.asked.values_mut().map(Asked::hear)).await;
         let members = members.iter().map(|member| match member.id == own {
-            true => shown(member, report::of_member(&self.peers), Some(Duration::ZERO)),
+            true => shown(
+                member,
+                report::of_member(&self.peers, self.summarize),
+                Some(Duration::ZERO),
+            ),
             false => self.of_other(member),
         });
         let members: Vec<ClusterMember> = members.collect();

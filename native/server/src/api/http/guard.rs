@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
+use otterkeeper_api::CLUSTER_HEADER;
 use otterkeeper_node::service::machine::Machine;
 
 use tokio::net::lookup_host;
@@ -55,7 +56,8 @@ pub(super) async fn check(
     let permitted = async {
         check_origin(access, &site, headers).await?;
         check_reach(reach, &site, &arrival, headers).await?;
-        permit(access, &site, &arrival, headers).await
+        let clearance = permit(access, &site, &arrival, headers).await?;
+        check_cluster(&site, headers).await.map(|()| clearance)
     };
     match permitted.await {
         Ok(clearance) => request.extensions_mut().insert(clearance),
@@ -125,6 +127,19 @@ fn admit(
     match needs && proof.subject.is_none() && !proof.is_member {
         true => Err("this port requires a client certificate: pass --tls-cert on the command line"),
         false => Ok(()),
+    }
+}
+
+/// An address can lead to another server by the time that a client sends its change.
+async fn check_cluster(site: &SiteHandle, headers: &HeaderMap) -> Result<(), Refusal> {
+    let Some(meant) = headers.get(CLUSTER_HEADER) else {
+        return Ok(());
+    };
+    match site.get(|site| site.peers.cluster()).await? {
+        Some(own) if *meant == own => Ok(()),
+        _ => Err(Refusal::conflict(
+            "this request is meant for another cluster",
+        )),
     }
 }
 

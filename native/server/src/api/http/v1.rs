@@ -48,7 +48,7 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 20] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 21] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -63,6 +63,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 20] {
             "/api/v1/members/{id}",
             get(members::show).put(members::put).delete(members::delete),
         ),
+        ("/api/v1/members/{id}/may-stop", get(cluster::may_stop)),
         ("/api/v1/members/{id}/promote", post(members::promote)),
         ("/api/v1/members/{id}/replace", post(members::replace)),
         ("/api/v1/members/{id}/cancel", post(members::cancel)),

@@ -17,8 +17,8 @@ pub(in crate::peer) struct Traffic {
     pub(in crate::peer) received: Cell<u64>,
     /// The last ping on the control connection, and when it was sent.
     pinged: RefCell<Option<(Bytes, Instant)>>,
-    /// How long the last answered ping took.
-    round_trip: Cell<Option<Duration>>,
+    /// How long the last answered pings took, the newest first.
+    round_trips: Cell<[Option<Duration>; 5]>,
     /// When the peer gave its last sign of life that counts here: the answer to a ping or to a question.
     heard: Cell<Option<Instant>>,
 }
@@ -42,8 +42,16 @@ impl Traffic {
         self.hear();
         let mut pinged = self.pinged.borrow_mut();
         if let Some((_, since)) = pinged.take_if(|(sent, _)| sent == carried) {
-            self.round_trip.set(Some(since.elapsed()));
+            let mut trips = self.round_trips.get();
+            trips.rotate_right(1);
+            trips[0] = Some(since.elapsed());
+            self.round_trips.set(trips);
         }
+    }
+
+    /// The shortest recent round trip, which a burst of load does not inflate.
+    pub(in crate::peer) fn steady_round_trip(&self) -> Option<Duration> {
+        self.round_trips.get().into_iter().min()?
     }
 
     pub(in crate::peer) fn hear(&self) {
@@ -76,7 +84,7 @@ impl Peers {
             LinkView {
                 to: *to,
                 is_up,
-                round_trip: peer.traffic.round_trip.get().filter(|_| is_up),
+                round_trip: peer.traffic.round_trips.get()[0].filter(|_| is_up),
                 sent_bytes: peer.traffic.sent.get(),
                 received_bytes: peer.traffic.received.get(),
             }
@@ -105,9 +113,9 @@ mod tests {
         traffic.ping(&first);
         traffic.ping(&second);
         traffic.pong(&first);
-        assert_eq!(traffic.round_trip.get(), None);
+        assert_eq!(traffic.round_trips.get()[0], None);
         assert!(traffic.heard().is_some());
         traffic.pong(&second);
-        assert!(traffic.round_trip.get().is_some());
+        assert!(traffic.round_trips.get()[0].is_some());
     }
 }

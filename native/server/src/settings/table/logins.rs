@@ -23,10 +23,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "USER:HASH",
         default: Preset::Off,
         purpose: "Superuser that bypasses all ACLs, in the format printed by `otterkeeper acl \
-                  digest USER:PASSWORD`.",
+                  digest USER:PASSWORD`, or `@FILE`.",
         caution: "This user can read and modify everything on this server.",
         value: Value::Text(|server, digest| {
             let schemes = &mut server.security.logins.schemes;
+            let is_file = digest.starts_with('@') && !schemes.algorithm.fits(digest);
+            let file = is_file.then(|| Secret::read(digest)).transpose()?;
+            let digest = file.as_ref().map_or(digest, Secret::text);
             if !schemes.algorithm.fits(digest) {
                 return Err(
                     "is not USER:HASH for this --digest-algorithm; generate one with `otterkeeper \

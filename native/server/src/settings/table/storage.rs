@@ -9,7 +9,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "allow-incomplete",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "With --zoo-cfg, start even if ZooKeeper's files are missing or may be incomplete.",
+        purpose: "In a swap, start even if ZooKeeper's files are missing or may be incomplete.",
         caution: "Acknowledged writes may be lost. Use it for one start only.",
         value: Value::Switch(|server, is_on| server.allows_incomplete = is_on),
     },

@@ -1,5 +1,7 @@
 //! Timers of elections, reads and sessions.
 
+use core::time::Duration;
+
 use otterkeeper_node::base::time::Span;
 
 use super::{DAY_MS, MAX_U32};
@@ -38,6 +40,17 @@ pub(super) const SETTINGS: &[Setting] = &[
                   short, an idle cluster sends many messages.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.heartbeat = Span::from_ms(ms)
+        }),
+    },
+    Setting {
+        name: "ready-wait-ms",
+        placeholder: "MS",
+        default: Preset::Is("0"),
+        purpose: "Maximum time, in milliseconds, that /readyz keeps failing after a start while \
+                  this member cannot reach a voter that the others reach.",
+        caution: "If DNS caches outlast it, a rollout can stop the next member too early.",
+        value: Value::Number(&(0..=DAY_MS), |server, ms| {
+            server.ready_wait = Duration::from_millis(ms);
         }),
     },
     Setting {

@@ -10,6 +10,7 @@ use super::shell::{Shell, UNKNOWN};
 use super::steps::members;
 use super::{latin1, sources};
 use crate::os::address::is_any;
+use crate::settings::Settings;
 
 /// The variables of the shell after `zookeeper-env.sh` and `java.env`.
 pub struct ScriptVariables(Shell);
@@ -72,6 +73,24 @@ impl StatusPort {
             Some(Self::new(host, port, false))
         });
         Ok(listed.or_else(|| Self::take(&mut draft, "secureClientPort", true)))
+    }
+
+    /// The same for a server that starts from saved settings.
+    pub fn of(settings: &Settings) -> Option<Self> {
+        let (host, port) = settings.given("zk-listen")?.rsplit_once(':')?;
+        let is_secure = settings.given("tls-cert").is_some()
+            && settings.given("zk-tls").is_none_or(|it| it == "required");
+        Some(Self::new(Some(host.into()), port.parse().ok()?, is_secure))
+    }
+
+    /// HOST:PORT.
+    pub fn address(&self) -> String {
+        let Self { host, port, .. } = self;
+        if host.contains(':') {
+            format!("[{host}]:{port}")
+        } else {
+            format!("{host}:{port}")
+        }
     }
 
     fn take(draft: &mut Draft, key: &str, is_secure: bool) -> Option<Self> {

@@ -48,6 +48,7 @@ pub(super) struct Draft<'a> {
     entries: BTreeMap<String, Entry>,
     pub(super) settings: BTreeMap<&'static str, Vec<String>>,
     pub(super) notes: Vec<String>,
+    pub(super) unused_keys: Vec<String>,
     pub(super) wrong: Vec<String>,
     pub(super) predecessor: Predecessor,
 }
@@ -59,6 +60,7 @@ impl<'a> Draft<'a> {
             entries: BTreeMap::new(),
             settings: BTreeMap::new(),
             notes: Vec::new(),
+            unused_keys: Vec::new(),
             wrong: Vec::new(),
             predecessor: Predecessor::default(),
         }
@@ -137,7 +139,7 @@ impl<'a> Draft<'a> {
     /// Takes the keys of a feature that is turned off.
     pub(super) fn drop_unused(&mut self, why: &str, is_meant: impl Fn(&str) -> bool) {
         for entry in self.take_all(is_meant) {
-            self.note(&entry, format_args!("has no effect: {why}"));
+            self.unused(&entry, why);
         }
     }
 
@@ -175,6 +177,11 @@ impl<'a> Draft<'a> {
     pub(super) fn note(&mut self, entry: &Entry, text: impl Display) {
         let note = format!("{}: {} {text}", entry.origin, entry.key);
         self.notes.push(note);
+    }
+
+    pub(super) fn unused(&mut self, entry: &Entry, why: &str) {
+        let note = format!("{}: {} has no effect: {why}", entry.origin, entry.key);
+        self.unused_keys.push(note);
     }
 
     /// Adds to what will differ after the swap.

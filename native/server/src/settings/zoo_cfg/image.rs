@@ -106,6 +106,9 @@ pub(super) fn add_variables(draft: &mut Draft) -> anyhow::Result<()> {
     if is_bitnami || servers.is_none() {
         preset("clientPort", "2181");
     }
+    if !is_bitnami {
+        rename(draft, variables.remove("ZOO_PORT"), "clientPort");
+    }
     for (name, key) in OFFICIAL.iter().chain(&BITNAMI) {
         if name != key {
             rename(draft, variables.remove(*name), key);

@@ -1,10 +1,8 @@
 //! The system properties among Java's flags that concern ZooKeeper.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use super::draft::{Draft, Entry};
-use super::launchers;
 use super::shell::UNKNOWN;
 
 /// How the properties begin that concern ZooKeeper without having its prefix.
@@ -39,10 +37,9 @@ const FILE_ONLY: [&str; 16] = [
 ];
 
 /// Adds the properties. As in ZooKeeper, a key of the file wins over `-Dzookeeper.KEY`.
-pub(super) fn add_properties(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<()> {
-    let flags = launchers::flags(draft, zoo_cfg)?;
+pub(super) fn add_properties(draft: &mut Draft, flags: &[Entry]) {
     let mut properties = BTreeMap::new();
-    for flag in &flags {
+    for flag in flags {
         let property = flag.value.strip_prefix("-D").unwrap_or_default();
         let (key, value) = property.split_once('=').unwrap_or((property, ""));
         if flag.value.starts_with([UNKNOWN, '@']) || key.contains(UNKNOWN) {
@@ -84,12 +81,9 @@ pub(super) fn add_properties(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Resul
         };
         let entry = Entry::new(key, value, origin);
         if begins(key, &FILE_ONLY) {
-            draft.note(
-                &entry,
-                "has no effect: ZooKeeper reads it from zoo.cfg only",
-            );
+            draft.unused(&entry, "ZooKeeper reads it from zoo.cfg only");
         } else if key != name && draft.has(key) {
-            draft.note(&entry, "has no effect: zoo.cfg overrides it");
+            draft.unused(&entry, "zoo.cfg overrides it");
         } else if value.contains(UNKNOWN) && !draft.is_ignored(key) {
             draft.refuse(
                 &entry,
@@ -100,5 +94,4 @@ pub(super) fn add_properties(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Resul
             draft.add(entry);
         }
     }
-    Ok(())
 }

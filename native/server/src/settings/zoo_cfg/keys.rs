@@ -129,11 +129,12 @@ const KEYS: &[(&str, Verdict)] = &[
         ),
     ),
     (
-        "ssl.ciphersuites ssl.quorum.ciphersuites ssl.context.supplier.class ssl.quorum.context.supplier.class",
-        Refused(
-            Always,
-            "the ciphers are always AES-GCM and ChaCha20 with forward secrecy, so ignore this key if that is acceptable",
-        ),
+        "ssl.ciphersuites ssl.quorum.ciphersuites",
+        Refused(Unless(has_our_ciphers), FIXED_CIPHERS),
+    ),
+    (
+        "ssl.context.supplier.class ssl.quorum.context.supplier.class",
+        Refused(Always, FIXED_CIPHERS),
     ),
     (
         "ssl.clientHostnameVerification",
@@ -291,7 +292,14 @@ const KEYS: &[(&str, Verdict)] = &[
         ),
     ),
     (
-        "forceSync fsync.* flushDelay maxBatchSize maxWriteQueuePollTime",
+        "forceSync",
+        Differs(
+            Unless(|value| value != "no"),
+            "every write waits for the disks of a majority, so slow disks make writes slower",
+        ),
+    ),
+    (
+        "fsync.* flushDelay maxBatchSize maxWriteQueuePollTime",
         Harmless("every write is synced to disk on a majority before it is acknowledged"),
     ),
     (
@@ -322,6 +330,8 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("it tunes ZooKeeper's threads and caches"),
     ),
 ];
+const FIXED_CIPHERS: &str = "the ciphers are always AES-GCM and ChaCha20 with forward secrecy, so \
+    ignore this key if that is acceptable";
 const ONLY_BUILT_IN: &str = "only the digest, ensemble, ip, sasl and x509 schemes are available, so move the clients to \
     one of them";
 /// Parts of an unknown key which suggest that it concerns security, addresses or membership.
@@ -337,16 +347,16 @@ pub(super) fn compare_defaults(draft: &mut Draft, is_distributed: bool) {
             "members wait for each other for --election-min-ms, not syncLimit or initLimit",
         );
     }
-    for (key, how) in [
-        ("enforceQuota", "hard quotas are enforced"),
-        ("extendedTypesEnabled", "clients can create TTL znodes"),
-    ] {
-        if !draft
+    let mut is_on = |key| {
+        draft
             .take(key)
             .is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
-        {
-            draft.differs(how);
-        }
+    };
+    let (has_quotas, has_ttls) = (is_on("enforceQuota"), is_on("extendedTypesEnabled"));
+    draft.predecessor.ignores_quotas = !has_quotas;
+    if !has_ttls {
+        let how = "clients can create TTL znodes";
+        draft.predecessor.minor_differences.push(how.into());
     }
 }
 
@@ -354,8 +364,8 @@ pub(super) fn compare_defaults(draft: &mut Draft, is_distributed: bool) {
 pub(super) fn judge_rest(draft: &mut Draft) {
     for entry in draft.take_all(|_| true) {
         match verdict(&entry.key) {
-            Some(Translated) => draft.note(&entry, "has no effect with the other settings"),
-            Some(Harmless(why)) => draft.note(&entry, format_args!("has no effect: {why}")),
+            Some(Translated) => draft.unused(&entry, "the other settings do not use it"),
+            Some(Harmless(why)) => draft.unused(&entry, why),
             // It concerns only the import, which is already done.
             Some(Refused(..))
                 if draft.predecessor.is_inherited && entry.key == "emulate353TTLNodes" =>
@@ -373,7 +383,7 @@ pub(super) fn judge_rest(draft: &mut Draft) {
                 &entry,
                 "is unknown, and may affect security, addresses or membership: check its spelling",
             ),
-            None => draft.note(&entry, "has no effect: ZooKeeper 3.9 has no such key"),
+            None => draft.unused(&entry, "ZooKeeper 3.9 has no such key"),
         }
     }
 }
@@ -384,7 +394,10 @@ fn verdict(key: &str) -> Option<&'static Verdict> {
         None => key == known,
     };
     let row = KEYS.iter().find(|(keys, _)| keys.split(' ').any(matches));
+    // In the file, the prefix makes ZooKeeper ignore a key. That matters unless it is harmless.
+    let unprefixed = || verdict(key.strip_prefix("zookeeper.")?);
     row.map(|(_, verdict)| verdict)
+        .or_else(|| unprefixed().filter(|it| matches!(it, Harmless(_))))
 }
 
 /// A value that is neither true nor false is refused either way.
@@ -396,6 +409,11 @@ fn applies(when: &When, entry: &Entry, draft: &Draft) -> bool {
         Unless(is_fine) => !is_fine(&entry.value),
         NotGiven(setting) => entry.truth() != Some(false) && !draft.is_given(setting),
     }
+}
+
+fn has_our_ciphers(list: &str) -> bool {
+    let ours = ["AES_128_GCM", "AES_256_GCM", "CHACHA20_POLY1305"];
+    ours.iter().all(|cipher| list.contains(cipher))
 }
 
 fn is_built_in(class: &str) -> bool {

@@ -10,7 +10,7 @@ use super::shell::Shell;
 /// The scripts of `zkServer.sh`, in its order.
 pub(super) const SCRIPTS: [&str; 2] = ["zookeeper-env.sh", "java.env"];
 /// Java applies the first two before its command line, and the last one after it.
-const OF_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+pub(super) const OF_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 const OF_ZOOKEEPER: [&str; 2] = ["SERVER_JVMFLAGS", "JVMFLAGS"];
 const OF_KAFKA: [&str; 6] = [
     "KAFKA_HEAP_OPTS",
@@ -74,20 +74,25 @@ pub(super) fn flags(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<Vec<Ent
 }
 
 /// Only Java honours quotes. A shell splits the value of a variable at every blank.
-fn split(shell: &Shell, name: &str) -> Vec<Entry> {
+pub(super) fn words(text: &str, honours_quotes: bool) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
-    for next in shell.values.get(name).into_iter().flat_map(|it| it.chars()) {
+    for next in text.chars() {
         match (next, quote) {
             _ if quote == Some(next) => quote = None,
-            ('"' | '\'', None) if OF_JAVA.contains(&name) => quote = Some(next),
+            ('"' | '\'', None) if honours_quotes => quote = Some(next),
             (' ' | '\t' | '\n', None) => words.push(core::mem::take(&mut word)),
             _ => word.push(next),
         }
     }
-    let origin = shell.origins.get(name).map_or(name, String::as_str);
+    words.push(word);
     words
+}
+
+fn split(shell: &Shell, name: &str) -> Vec<Entry> {
+    let origin = shell.origins.get(name).map_or(name, String::as_str);
+    let text = shell.values.get(name).map_or("", String::as_str);
+    words(text, OF_JAVA.contains(&name))
         .iter()
-        .chain([&word])
         .map(|it| Entry::new(name, it, origin))
         .collect()
 }

@@ -47,7 +47,10 @@ fn read<'a>(
             draft.notes.push(note);
             image::add_variables(&mut draft)?;
         }
-        None => bail!("{file} cannot be read: there is no such file"),
+        None => bail!(
+            "{file} cannot be read: there is no such file. If ZooKeeper's image generates it, \
+             run --check --save FILE in that container, and start with --config FILE"
+        ),
     }
     if let Some(dynamic) = draft.take("dynamicConfigFile") {
         add_dynamic(&mut draft, Path::new(&dynamic.value))?;

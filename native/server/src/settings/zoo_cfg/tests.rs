@@ -76,7 +76,10 @@ impl Case {
         };
         let cfg = read(&self.folder.path().join("zoo.cfg"), &around);
         let cfg = cfg.map_err(|error| format!("{error:#}").replace(self.path(), "DIR"))?;
-        Ok((flags.over_zoo_cfg(&cfg), cfg.notes.join("\n")))
+        Ok((
+            flags.over_zoo_cfg(&cfg),
+            [cfg.notes, cfg.unused_keys].concat().join("\n"),
+        ))
     }
 
     /// Checks that the settings are valid, and have these values as `NAME=A,B`. An empty value means none.

@@ -3,12 +3,16 @@
 use core::time::Duration;
 use std::process::ExitCode;
 
+use otterkeeper_api::legacy::Status;
 use otterkeeper_api::members::Members;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
-use super::survey::{Answers, leader_of, no_leader, said, several_clusters, statuses, survey};
+use super::survey::{
+    Answer, Answers, leader_of, no_leader, reachable, said, several_clusters, status_of, statuses,
+    survey,
+};
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
@@ -18,12 +22,16 @@ use crate::cli::remote::protection::Access;
 const LIMIT: Duration = Duration::from_secs(90);
 /// How long running servers have to elect a leader. They may have been started a moment ago.
 const ELECTION: Duration = Duration::from_secs(6);
+/// How often an address is asked to find out whether it is a load balancer.
+const PROBES: usize = 8;
 
 #[derive(Clone)]
 pub(super) struct Leader<'a> {
     access: &'a Access,
     server: String,
     pub(super) id: Option<u64>,
+    cluster: Option<String>,
+    pub(super) newest_level: Option<u32>,
     /// All servers that were found with it.
     known: Vec<String>,
     /// What its cluster waits for before it serves.
@@ -43,8 +51,8 @@ impl<'a> Leader<'a> {
         let until = Instant::now() + ELECTION;
         loop {
             let answers = survey(&operator.servers).await;
-            if let Some(leader) = Self::among(&answers, &operator.servers.access) {
-                return Ok(leader);
+            if let Some(leader) = Self::among(&answers, &operator.servers.access).await {
+                return leader;
             }
             if let Some(why) = several_clusters(&answers) {
                 return Err(Failed(1, why));
@@ -56,16 +64,33 @@ impl<'a> Leader<'a> {
         }
     }
 
-    fn among(answers: &Answers, access: &'a Access) -> Option<Self> {
-        let server = leader_of(answers)?;
-        let status = &answers[server].as_ref().ok()?.status;
-        Some(Self {
+    /// `None` if there is no leader, and an error if it cannot be reached.
+    async fn among(answers: &Answers, access: &'a Access) -> Option<Result<Self, Failed>> {
+        let found = leader_of(answers)?;
+        let Answer {
+            status, relayed, ..
+        } = answers[found].as_ref().ok()?;
+        let server = match relayed {
+            Some(why) => Err(format!("{found}: {why}")),
+            None => own_address(found, status, access).await,
+        };
+        let leader = server.map(|server| Self {
             access,
-            server: server.clone(),
+            server,
             id: status.summary.id,
-            known: answers.keys().cloned().collect(),
+            cluster: status.summary.cluster.clone(),
+            newest_level: status.summary.newest_feature_level,
+            known: reachable(answers).map(|(at, _)| at.clone()).collect(),
             waits_for: status.waits_for.clone(),
-        })
+        });
+        Some(leader.map_err(|why| {
+            let why = format!(
+                "member {} is the leader, but it is out of reach ({why}): run this command on a \
+                 member's machine, or in its pod with `kubectl exec`",
+                status.summary.id.unwrap_or_default()
+            );
+            Failed(UNREACHABLE, why)
+        }))
     }
 
     pub(super) async fn survey(&self) -> Answers {
@@ -77,7 +102,8 @@ impl<'a> Leader<'a> {
     }
 
     pub(super) async fn successor(&self) -> Option<Self> {
-        Self::among(&self.survey().await, self.access)
+        let next = Self::among(&self.survey().await, self.access).await?;
+        next.ok().filter(|it| it.cluster == self.cluster)
     }
 
     /// Sends a request, and returns the body of a reply that means success.
@@ -91,8 +117,11 @@ impl<'a> Leader<'a> {
         method: &str,
         path: &str,
     ) -> Result<String, Failed> {
-        match exchange_within(limit, self.access, &self.server, (method, path), &[]).await {
+        let mut access = self.access.clone();
+        access.cluster.clone_from(&self.cluster);
+        match exchange_within(limit, &access, &self.server, (method, path), &[]).await {
             Ok((200 | 204, body)) => Ok(body),
+            Ok((307, _)) => Err(Failed(1, "the leader has changed: try again".into())),
             Ok((_, why)) => Err(Failed(1, said(&why))),
             Err(why) => Err(Failed(
                 UNREACHABLE,
@@ -108,4 +137,37 @@ impl<'a> Leader<'a> {
         let body = self.ask("GET", "/api/v1/members").await?;
         serde_json::from_str(&body).map_err(|_| Failed(1, NOT_OTTERKEEPER.into()))
     }
+}
+
+/// An address that stays with the member which has answered at `found`.
+async fn own_address(found: &str, status: &Status, access: &Access) -> Result<String, String> {
+    let own = status
+        .members
+        .iter()
+        .find(|it| Some(it.id) == status.summary.id);
+    let Some(own) = own.map(|it| &it.address).filter(|it| *it != found) else {
+        return Ok(found.into());
+    };
+    let is_at = async |address: &str| {
+        let other = status_of(access, address)
+            .await
+            .and_then(Answer::read)
+            .ok()?
+            .status
+            .summary;
+        Some(other.id == status.summary.id && other.cluster == status.summary.cluster)
+    };
+    for _ in 0..PROBES {
+        match is_at(found).await {
+            Some(true) => {}
+            Some(false) if is_at(own).await == Some(true) => return Ok(own.clone()),
+            Some(false) => {
+                return Err(format!(
+                    "{found} is a load balancer, and {own} does not lead to it"
+                ));
+            }
+            None => break,
+        }
+    }
+    Ok(found.into())
 }

@@ -1,5 +1,7 @@
 //! The search for all members of a cluster and their leader.
 
+mod relay;
+
 use core::fmt;
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -14,6 +16,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::timeout;
 
+pub(super) use self::relay::cluster_of;
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
@@ -49,12 +52,18 @@ pub(crate) struct Answer {
     pub(crate) status: Status,
     /// The same as the server sent it, with the fields of newer versions.
     pub(super) json: Value,
+    /// Why the member could not be asked, if another one has passed this on.
+    pub(crate) relayed: Option<NoStatus>,
 }
 
 impl Answer {
     pub(crate) fn read(json: Value) -> Result<Self, NoStatus> {
         let status = Status::deserialize(&json).map_err(not_otterkeeper)?;
-        Ok(Self { status, json })
+        Ok(Self {
+            status,
+            json,
+            relayed: None,
+        })
     }
 
     pub(crate) fn leads(&self) -> bool {
@@ -64,7 +73,8 @@ impl Answer {
 
 /// Asks the given servers for their status, and then all members that they name. A member with several
 /// addresses appears once.
-pub(crate) async fn survey(Servers { server, access }: &Servers) -> Answers {
+pub(crate) async fn survey(servers: &Servers) -> Answers {
+    let Servers { server, access } = servers;
     let mut answers = Answers::new();
     let mut known = BTreeSet::new();
     let mut ahead = VecDeque::from(server.clone());
@@ -90,6 +100,7 @@ pub(crate) async fn survey(Servers { server, access }: &Servers) -> Answers {
         }
         answers.insert(server, answer);
     }
+    relay::complete(&mut answers, servers).await;
     answers
 }
 
@@ -243,6 +254,11 @@ pub(crate) fn is_in(status: &Status, state: &str) -> bool {
 pub(crate) fn statuses(answers: &Answers) -> impl Iterator<Item = (&String, &Status)> {
     let answers = answers.iter();
     answers.filter_map(|(server, answer)| Some((server, &answer.as_ref().ok()?.status)))
+}
+
+/// The servers that requests can be sent to.
+pub(crate) fn reachable(answers: &Answers) -> impl Iterator<Item = (&String, &Status)> {
+    statuses(answers).filter(|(at, _)| answers[*at].as_ref().is_ok_and(|it| it.relayed.is_none()))
 }
 
 /// Address of the member that is leader. Among several clusters there is none, so that no command changes the wrong one.

@@ -8,7 +8,7 @@ use otterkeeper_api::take_over::{Switch, TakeOver};
 use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
-use super::survey::{no_leader, said, several_clusters, statuses, survey};
+use super::survey::{no_leader, reachable, said, several_clusters, survey};
 use crate::cli::args::time_spans;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::http::exchange;
@@ -67,7 +67,7 @@ impl Args {
             return Err(Failed(1, why));
         }
         let mut failure = Failed(UNREACHABLE, no_leader(&answers));
-        for (server, _) in statuses(&answers) {
+        for (server, _) in reachable(&answers) {
             match self.ask(server, "POST").await {
                 Ok(_) => return Ok(server.clone()),
                 Err(why) => failure = why,

@@ -4,10 +4,8 @@
 use core::time::Duration;
 use std::process::ExitCode;
 
-use super::operator::{Failed, Operator};
-use super::survey::{leader_of, no_leader, said, survey};
-use crate::cli::console::failure::UNREACHABLE;
-use crate::cli::remote::http::exchange_within;
+use super::leader::at_leader;
+use super::operator::Operator;
 
 /// More than the leader waits for the outcome of an election on slow disks.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -25,39 +23,20 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    args.operator.run(ask(&args.operator, args.to, args.cancel))
-}
-
-async fn ask(operator: &Operator, to: Option<u64>, cancel: bool) -> Result<String, Failed> {
-    let answers = survey(&operator.servers).await;
-    let Some(leader) = leader_of(&answers) else {
-        return Err(Failed(UNREACHABLE, no_leader(&answers)));
-    };
-    let answer = answers[leader].as_ref().ok();
-    if let Some(to) = to
-        && answer.is_some_and(|answer| answer.status.summary.id == Some(to))
-    {
-        return Ok(format!("member {to} is already the leader"));
-    }
-    let path = match to {
-        Some(to) => format!("/api/transfer?to={to}"),
-        None => "/api/transfer".to_owned(),
-    };
-    let (method, done) = match cancel {
-        true => ("DELETE", "cancelled"),
-        false => ("POST", "transferred"),
-    };
-    match exchange_within(
-        LIMIT,
-        &operator.servers.access,
-        leader,
-        (method, &path),
-        &[],
-    )
-    .await
-    {
-        Ok((200, _)) => Ok(done.to_owned()),
-        Ok((_, why)) => Err(Failed(1, said(&why))),
-        Err(why) => Err(Failed(UNREACHABLE, format!("{leader}: {why}"))),
-    }
+    at_leader(&args.operator, async |leader| {
+        let path = match args.to {
+            Some(to) if leader.id == args.to => {
+                return Ok(format!("member {to} is already the leader"));
+            }
+            Some(to) => format!("/api/transfer?to={to}"),
+            None => "/api/transfer".to_owned(),
+        };
+        let (method, done) = if args.cancel {
+            ("DELETE", "cancelled")
+        } else {
+            ("POST", "transferred")
+        };
+        leader.ask_within(LIMIT, method, &path).await?;
+        Ok(done.to_owned())
+    })
 }

@@ -7,7 +7,7 @@ use otterkeeper_api::status::Warning;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 
 use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, said, statuses};
+use crate::cli::cluster::admin::survey::{Answers, reachable, said};
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
 
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(5);
 /// Asks a member that has `--allow-plain`, if there is one. It gathers the connections of the whole cluster.
 pub(super) async fn examine(access: &Access, answers: &Answers) -> Vec<Finding> {
     let allows_plain = |warning: &Warning| warning.kind == Warning::ALLOW_PLAIN;
-    let mut members = statuses(answers).filter(|(_, status)| status.summary.id.is_some());
+    let mut members = reachable(answers).filter(|(_, status)| status.summary.id.is_some());
     let Some((server, _)) =
         members.find(|(_, status)| status.summary.warnings.iter().any(allows_plain))
     else {

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, ensure};
-use otterkeeper_server::settings::Surroundings;
 use otterkeeper_server::settings::control::{ScriptVariables, data_dir};
+use otterkeeper_server::settings::{Settings, Surroundings};
 
 /// Where Debian's package, other packages and the official image keep `zoo.cfg`.
 const USUAL_FOLDERS: [&str; 3] = ["/etc/zookeeper/conf", "/etc/zookeeper", "/conf"];
@@ -68,10 +68,27 @@ impl Layout {
         })
     }
 
+    /// The file that `--check --save` wrote and its settings, if they replace `zoo.cfg`.
+    pub(super) fn saved(&self) -> Option<(PathBuf, Settings)> {
+        // The server reports a file that is not valid.
+        let file = PathBuf::from(self.variables.get("OTTERKEEPER_CONFIG").ok()??);
+        let settings = Settings::default().over_file(Some(&file)).ok()?;
+        settings.is_pinned().then_some((file, settings))
+    }
+
+    /// The server's settings file, and the flag for it.
+    pub(super) fn source(&self) -> (&'static str, PathBuf) {
+        match self.saved() {
+            Some((file, _)) => ("--config", file),
+            None => ("--zoo-cfg", self.zoo_cfg.clone()),
+        }
+    }
+
     /// The command that runs the server. The scripts can give it settings as `OTTERKEEPER_*` variables.
     pub(super) fn server(&self) -> anyhow::Result<Command> {
         let mut command = Command::new(env::current_exe()?);
-        command.args(["serve", "--zoo-cfg"]).arg(&self.zoo_cfg);
+        let (flag, file) = self.source();
+        command.args(["serve", flag]).arg(file);
         command.env("ZOOCFGDIR", &self.folder);
         command.envs(self.bin.iter().map(|bin| ("ZOOBINDIR", bin)));
         for name in self.variables.assigned() {
@@ -114,6 +131,11 @@ impl Layout {
     }
 
     fn data_dir(&self) -> anyhow::Result<PathBuf> {
+        if let Some((_, saved)) = self.saved()
+            && let Some(folder) = saved.given("zookeeper-data-dir")
+        {
+            return Ok(folder.into());
+        }
         let missing = || format!("{} has no dataDir", self.zoo_cfg.display());
         data_dir(&self.zoo_cfg, &surroundings())?.with_context(missing)
     }

@@ -20,12 +20,18 @@ const ANSWER_BYTES: u64 = 16 << 10;
 /// Returns whether the server is serving.
 pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
     let around = surroundings();
-    let Some(at) = StatusPort::read(&layout.zoo_cfg, &around)? else {
+    let saved = layout.saved().map(|(_, settings)| settings);
+    let at = match &saved {
+        Some(settings) => StatusPort::of(settings),
+        None => StatusPort::read(&layout.zoo_cfg, &around)?,
+    };
+    let Some(at) = at else {
         println!(
             "Unable to find either secure or unsecure client port in any configs. Terminating."
         );
         return Ok(false);
     };
+    let address = at.address();
     let StatusPort {
         host,
         port,
@@ -34,13 +40,12 @@ pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
     println!("Client port found: {port}. Client address: {host}. Client SSL: {is_secure}.");
     let mut tls = None;
     if is_secure {
-        let own = Settings::default().over_zoo_cfg(&ZooCfg::place(&layout.zoo_cfg, &around)?);
+        let own = match saved {
+            Some(settings) => settings,
+            None => Settings::default().over_zoo_cfg(&ZooCfg::place(&layout.zoo_cfg, &around)?),
+        };
         tls = Some(access.or_those_of(&own).tls().unwrap_or_default());
     }
-    let address = match host.contains(':') {
-        true => format!("[{host}]:{port}"),
-        false => format!("{host}:{port}"),
-    };
     let asked = async { timeout(LIMIT, mode(&address, tls.as_ref())).await };
     let answer = tokio::runtime::LocalRuntime::new()?.block_on(asked);
     match answer

@@ -6,17 +6,20 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::Extension;
-use axum::http::{HeaderMap, header};
+use axum::extract::{Extension, Path, State};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::stream::unfold;
+use otterkeeper_api::cluster::Cluster;
 use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::time::sleep;
 
+use super::members;
 use crate::api::cluster_report::{Viewer, Wish};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::stopping;
+use crate::api::http::site::{SiteHandle, stopping};
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 
@@ -41,6 +44,13 @@ impl Stage {
         let places = Arc::new(Semaphore::new(VIEWERS));
         (Self { wishes, places }, wished)
     }
+
+    async fn survey(&self) -> Result<Bytes, Refusal> {
+        let (sender, state) = oneshot::channel();
+        // Sending fails only while the process stops.
+        let _ = self.wishes.send(Wish::Once(sender)).await;
+        state.await.map_err(|_| stopping())
+    }
 }
 
 /// `GET /api/v1/cluster`.
@@ -54,11 +64,21 @@ pub(in crate::api::http) async fn show(
     if accepted.any(|kinds| kinds.contains("text/event-stream")) {
         return follow(stage, &arrival).await;
     }
-    let (sender, state) = oneshot::channel();
-    // Sending fails only while the process stops.
-    let _ = stage.wishes.send(Wish::Once(sender)).await;
-    let state = state.await.map_err(|_| stopping())?;
+    let state = stage.survey().await?;
     Ok(([(header::CONTENT_TYPE, "application/json")], state).into_response())
+}
+
+/// `GET /api/v1/members/{id}/may-stop`.
+pub(in crate::api::http) async fn may_stop(
+    site: State<SiteHandle>,
+    Extension(stage): Extension<Stage>,
+    id: Path<u64>,
+) -> Result<StatusCode, Refusal> {
+    let member = members::show(site, id).await?;
+    sleep(Cluster::REUSED_FOR).await;
+    let cluster: Cluster = serde_json::from_slice(&stage.survey().await?).unwrap_or_default();
+    cluster.may_stop(member.id).map_err(Refusal::conflict)?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// A state at once, and then two a second until the viewer goes.

@@ -23,15 +23,16 @@ use crate::api::http::config_acl;
 use crate::api::http::guard::{is_administrator, may_see_paths};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{Site, SiteHandle, check_loaded, running};
+use crate::api::http::site::{Site, SiteHandle, check_loaded, running, stopping};
 use crate::api::{largest_subtrees, warnings};
 use crate::driver::NodeHandle;
+use crate::peer::Peers;
 
 /// Limit on the subtrees that the status names.
 const SUBTREES_LISTED: usize = 100;
 
 /// What the sender of a request may see.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Viewer {
     is_admin: bool,
     gets_subtrees: bool,
@@ -61,6 +62,9 @@ pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Respo
     let leader = site.get(|site| {
         let status = site.peers.status();
         let why = match running(site).map(|hub| (hub, outage(hub))) {
+            Ok((_, None)) if site.peers.is_warming_up().get() => {
+                "it has just started, and does not reach all running voters yet".into()
+            }
             Ok((hub, None)) => return Ok(hub.with_view(|view| view.leader().unwrap_or_default())),
             Ok((_, Some(why))) if status.phase == Phase::Member => {
                 return Err(Refusal::unavailable(why));
@@ -141,38 +145,47 @@ fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> M
         shown
     });
     MemberStatus {
-        summary: summary(site, hub, view, viewer),
+        summary: summary(&site.peers, hub, view, viewer),
         term: view.term().0,
         members: members.collect(),
         committed: Decimal(view.commit().0),
     }
 }
 
-fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
+/// What this member tells the others, who pass it on.
+pub(in crate::api::http) fn for_members(peers: &Peers, hub: &NodeHandle) -> Summary {
+    let mut summary = hub.with_view(|view| summary(peers, hub, view, Viewer::default()));
+    if hub.is_leaving() {
+        summary.outage = Some(stopping().message);
+    }
+    summary
+}
+
+fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
     let machine = view.machine();
-    let (disk_nearly_full, only_deletes) = site.peers.lacks_room();
-    let mut memory = site.peers.memory(view);
+    let (disk_nearly_full, only_deletes) = peers.lacks_room();
+    let mut memory = peers.memory(view);
     if viewer.gets_subtrees {
         memory.largest_subtrees = largest_subtrees::find(machine.tree(), memory.tree_bytes);
     }
     Summary {
-        state: if site.peers.is_removed() {
+        state: if peers.is_removed() {
             ServerState::Removed
         } else {
             ServerState::Running
         },
-        lifecycle: Some(lifecycle(&site.peers)),
+        lifecycle: Some(lifecycle(peers)),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         feature_level: Some(machine.features()),
         newest_feature_level: Some(FEATURE_LEVEL),
         outage: outage(hub),
-        cluster: site.peers.cluster(),
+        cluster: peers.cluster(),
         id: Some(view.id().server_id()),
         role: role_name(view.role()),
         leader: view.leader().map(NodeId::server_id),
         change_pending: machine.members().pending().is_some(),
         pending: members::pending(view),
-        peers_reached: site.peers.reached(),
+        peers_reached: peers.reached(),
         applied: Decimal(view.applied().0),
         durable: Decimal(view.durable().0),
         znodes: machine.tree().count(),
@@ -185,13 +198,12 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Sum
         disk_nearly_full,
         only_deletes,
         memory: Some(memory),
-        supersedes: site
-            .peers
+        supersedes: peers
             .life(|life, _| life.supersedes().iter().map(ToString::to_string).collect()),
         mirror: machine.is_mirror().then(|| Mirror {
-            feeding: site.peers.is_feeding(),
+            feeding: peers.is_feeding(),
         }),
-        warnings: warnings::current(&site.peers),
+        warnings: warnings::current(peers),
     }
 }
 
@@ -278,7 +290,7 @@ fn in_older_shape(
         standing: standing_name(member.standing),
     });
     legacy::Status {
-        summary: summary(site, hub, view, viewer),
+        summary: summary(&site.peers, hub, view, viewer),
         waits_for: site.peers.waits_for(),
         term: Decimal(view.term().0),
         voters: view

@@ -3,6 +3,7 @@
 use super::members::Ensemble;
 use crate::os::address::{host_of, host_port, is_any};
 use crate::security::is_loopback;
+use crate::settings::predecessor::PORTS;
 use crate::settings::zoo_cfg::draft::{Draft, Entry};
 
 /// The `listen` of a single server, until the AdminServer's port is known.
@@ -42,13 +43,7 @@ pub(in crate::settings::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
     if draft.take_on("java.net.preferIPv4Stack").is_some() {
         return;
     }
-    let mut ports = vec![
-        "listen",
-        "zk-listen",
-        "zk-tls-listen",
-        "commands-listen",
-        "metrics-listen",
-    ];
+    let mut ports = PORTS.to_vec();
     ports.retain(|name| {
         !draft.is_given(name)
             && draft
@@ -139,6 +134,7 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
                 let why =
                     "no ZooKeeper client port is configured: add clientPort, or set --zk-listen";
                 draft.notes.push(why.into());
+                draft.predecessor.lacks_client_port = true;
             }
         }
     }

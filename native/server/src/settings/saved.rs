@@ -1,0 +1,67 @@
+//! Writes checked settings to a file from which the server starts without `zoo.cfg`.
+
+use std::io::Write;
+use std::path::{Path, PathBuf, absolute};
+
+use anyhow::{Context, ensure};
+
+use super::setting::Value;
+use super::{Predecessor, SETTINGS, Settings};
+use crate::os::atomic_file::AtomicFile;
+
+const HEADER: &str = "# Saved by `otterkeeper serve --check`. Check it again after an edit.\n";
+
+impl Settings {
+    /// Saves these settings, and each literal secret in a file beside them. Nothing is overwritten.
+    pub(crate) fn save(mut self, predecessor: &Predecessor, path: &Path) -> anyhow::Result<()> {
+        // Consent is for one start only.
+        self.0.remove("allow-incomplete");
+        self.0.remove("forget-old-copy");
+        self.0.insert("pinned", vec!["true".into()]);
+        self.0.extend(predecessor.settings());
+        let mut files = Vec::new();
+        for setting in SETTINGS {
+            let Some(values) = self.0.get_mut(setting.name) else {
+                continue;
+            };
+            let name = setting.name;
+            if setting.is_secret() {
+                let literals = Vec::from_iter(values.extract_if(.., |it| !it.starts_with('@')));
+                ensure!(
+                    name != "sasl-user"
+                        || literals
+                            .iter()
+                            .all(|it| it.trim() == it && !it.contains('\n')),
+                    "a SASL password ends with a space or has a line break, so it cannot be saved: \
+                     change it"
+                );
+                if !literals.is_empty() {
+                    let file = PathBuf::from(format!("{}.{name}", path.display()));
+                    values.push(format!("@{}", file.display()));
+                    files.push((file, literals.join("\n")));
+                }
+            }
+            // The start may have another working directory.
+            for value in values {
+                if matches!(setting.value, Value::Path(_)) {
+                    *value = absolute(&*value)?.display().to_string();
+                } else if let Some(file) = value.strip_prefix('@') {
+                    *value = format!("@{}", absolute(file)?.display());
+                }
+            }
+        }
+        files.push((
+            path.to_owned(),
+            format!("{HEADER}{}", self.render(|_| true)),
+        ));
+        // No file appears unless all can be written, and the settings come last.
+        let mut written = Vec::new();
+        for (path, text) in files {
+            let mut file = AtomicFile::create(&path)
+                .with_context(|| format!("cannot save {}", path.display()))?;
+            file.file.write_all(text.as_bytes())?;
+            written.push(file);
+        }
+        Ok(written.into_iter().try_for_each(AtomicFile::keep)?)
+    }
+}
