@@ -1,4 +1,4 @@
-# Publishes the playground. The branch gh-pages keeps the pages of earlier cores, for old links.
+# Publishes the playground and the manual. The branch gh-pages keeps earlier playgrounds, for old links.
 # In the repository's settings, set the source of Pages to GitHub Actions, and let the environment
 # github-pages deploy from tags.
 name: Pages
@@ -25,6 +25,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
       - id: pages
         uses: actions/configure-pages@v5
       - name: Check out the published site

@@ -1,4 +1,5 @@
-//! The names and paths of earlier releases (docs/compatibility.md).
+//! The names and paths of earlier releases.
+// See docs/compatibility.md.
 
 #![allow(missing_docs)]
 

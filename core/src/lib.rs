@@ -1,5 +1,15 @@
 //! Otterkeeper's core: a coordination service on Raft as one deterministic state machine.
 //!
+//! It has no clock, sockets or files. Your program, the driver, supplies them:
+//!
+//! ```
+#![cfg_attr(feature = "node", doc = include_str!("../examples/three_nodes.rs"))]
+//! ```
+//!
+//! **Raft alone, with another state machine, is not supported.** Its types are public and stay
+//! compatible, but snapshot transfer and safe lease reads are part of the node, and nothing tests
+//! Raft with another service.
+//!
 //! This crate has no logic of its own. It re-exports three crates, each built on the one before it, and keeps the paths and
 //! names of earlier versions. Every item is listed, so nothing becomes public here by accident.
 //!

@@ -6,6 +6,12 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: otterkeeper
+  labels:
+    app: otterkeeper
+    app.kubernetes.io/instance: otterkeeper
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: otterkeeper
+    app.kubernetes.io/version: 0.1.4
 spec:
   # As many as the cluster can spare, but at least one so that nodes can be drained.
   maxUnavailable: 1
@@ -20,9 +26,15 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: otterkeeper-members
-  labels: { app: otterkeeper }
+  labels:
+    app: otterkeeper
+    app.kubernetes.io/instance: otterkeeper
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: otterkeeper
+    app.kubernetes.io/version: 0.1.4
 data:
   REPLICAS: "3"
+  TEMPLATE: "9228a2d379561a08e8bf2483dfc0677e47899ff52cb351e48bd820e67faedc53"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml
@@ -30,7 +42,12 @@ apiVersion: v1
 kind: Service
 metadata:
   name: otterkeeper
-  labels: { app: otterkeeper }
+  labels:
+    app: otterkeeper
+    app.kubernetes.io/instance: otterkeeper
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: otterkeeper
+    app.kubernetes.io/version: 0.1.4
 spec:
   selector: { app: otterkeeper }
   ports:
@@ -43,7 +60,12 @@ apiVersion: v1
 kind: Service
 metadata:
   name: otterkeeper-members
-  labels: { app: otterkeeper }
+  labels:
+    app: otterkeeper
+    app.kubernetes.io/instance: otterkeeper
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: otterkeeper
+    app.kubernetes.io/version: 0.1.4
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -57,6 +79,12 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: otterkeeper
+  labels:
+    app: otterkeeper
+    app.kubernetes.io/instance: otterkeeper
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: otterkeeper
+    app.kubernetes.io/version: 0.1.4
   annotations:
     otterkeeper/tls: disabled
 spec:
@@ -70,7 +98,13 @@ spec:
     matchLabels: { app: otterkeeper }
   template:
     metadata:
-      labels: { app: otterkeeper }
+      labels:
+        app: otterkeeper
+        app.kubernetes.io/component: server
+        app.kubernetes.io/instance: otterkeeper
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: otterkeeper
+        app.kubernetes.io/version: 0.1.4
     spec:
       affinity:
         podAntiAffinity:
@@ -124,17 +158,18 @@ spec:
                   [ -f "$file" ] && set -- "$@" "--accept-$setting=@$file"
                 done
               done
-              exec otterkeeper serve --id "$id" --advertise "$POD.$NAME-members:8080" "$@"
+              exec otterkeeper serve --id "$id" --advertise "$POD.$DOMAIN:8080" "$@"
           envFrom:
             - configMapRef: { name: otterkeeper-members }
           env:
             - { name: NAME, value: "otterkeeper" }
+            - { name: DOMAIN, value: "otterkeeper-members" }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: OTTERKEEPER_ADMIN_TOKEN, value: "@/secrets/admin-token" }
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # Not the Service: `otterkeeper cluster` needs an address that stays with one member.
+            # Not the Service, which has no pods while there is no leader.
             - { name: OTTERKEEPER_SERVER, value: "$(POD).otterkeeper-members:8080" }
             - name: OTTERKEEPER_AUTO_JOIN
               value: "true"
@@ -146,6 +181,8 @@ spec:
               value: "0.0.0.0:8080"
             - name: OTTERKEEPER_MEMBER_SECRET
               value: "@/secrets/member-secret"
+            - name: OTTERKEEPER_READY_WAIT_MS
+              value: "75000"
             - name: OTTERKEEPER_ZK_LISTEN
               value: "0.0.0.0:2181"
           ports:

@@ -1,5 +1,6 @@
 //! The client and the stable parts of the server, at the paths where earlier releases had them.
-//! Every item is listed, because the rest of the server is unstable (docs/compatibility.md).
+//! Every item is listed, because the rest of the server is unstable.
+// See docs/compatibility.md.
 
 #![allow(deprecated)]
 

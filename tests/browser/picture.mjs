@@ -1,20 +1,35 @@
-// Takes the README's picture from the built page: a partition with two leaders. `cargo xtask web --picture` runs it.
+// Takes the pictures of the README and the manual. `cargo xtask web --picture` runs it.
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
+import { cluster } from "../javascript/servers.mjs";
 import { ahead, says, serve } from "./support/tab.mjs";
+
+/** The lesson screen whose outcome each figure of the introduction shows. */
+const SCREENS = { znodes: "znode", sessions: "ephemeral", watches: "read", majorities: "two", locks: "double" };
 
 const { chromium } = await import(pathToFileURL(join(process.env.OTTERKEEPER_PLAYWRIGHT, "index.mjs")));
 const server = createServer(serve).listen(0, "127.0.0.1");
 await once(server, "listening");
-const browser = await chromium.launch({ executablePath: process.env.OTTERKEEPER_CHROMIUM, args: ["--no-sandbox"] });
-try {
+const home = `http://127.0.0.1:${server.address().port}/`;
+const browser = await chromium.launch({ executablePath: process.env.OTTERKEEPER_CHROMIUM });
+
+async function take(path, url, prepare, { width = 1280, height = 800, locale = "en-GB", part } = {}) {
   // With reduced motion the page opens paused, so each run gives the same moment.
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, locale: "en-GB", reducedMotion: "reduce" });
-  await page.goto(`http://127.0.0.1:${server.address().port}/`);
+  const page = await browser.newPage({ viewport: { width, height }, locale, reducedMotion: "reduce" });
+  await page.goto(url);
   await page.waitForFunction(() => window.otterkeeper !== undefined);
+  await prepare(page);
+  await page.waitForSelector(".burst", { state: "detached" });
+  await page.mouse.move(0, 0);
+  await (part ? page.locator(part) : page).screenshot({ path });
+  await page.close();
+}
+
+async function twoLeaders(page) {
   for (const action of ["write", "split-network"]) {
     await ahead(page, 500_000);
     await page.getByTestId(action).click();
@@ -22,10 +37,38 @@ try {
   await page.getByTestId("play").click();
   await says(page, "Two leaders");
   await page.waitForSelector('[data-testid="play"][aria-pressed="false"]');
-  await page.waitForSelector(".burst", { state: "detached" });
-  await page.mouse.move(0, 0);
-  await page.screenshot({ path: "web/screenshot.png" });
+}
+
+async function figures(suffix, locale) {
+  const text = readFileSync(`docs/introduction${suffix}.md`, "utf8");
+  for (const [, file, name, step] of text.matchAll(/\((images\/(\w+)[\w.]+)\)\]\(.*#\/learn\/(.*)\)/g)) {
+    const url = `${home}#/embed/${step}/text?after=${SCREENS[name]}`;
+    const shown = (page) => page.getByTestId("lesson-text").waitFor();
+    await take(`docs/${file}`, url, shown, { width: 860, height: 600, locale, part: ".stage-frame" });
+  }
+}
+
+async function incident(page) {
+  await page.getByTestId("more").click();
+  await page.getByTestId("export").click();
+  await page.getByTestId("import-file").setInputFiles("tests/browser/incident.flight");
+  await page.waitForSelector('[data-testid="share"]:disabled');
+}
+
+let servers;
+try {
+  await take("web/screenshot.png", home, twoLeaders);
+  await figures("", "en-GB");
+  await figures(".ko", "ko-KR");
+  await take("docs/images/scene.png", `${home}#/tree/lock`, (page) => ahead(page, 500_000));
+  await take("docs/images/flight.png", home, incident);
+  servers = await cluster();
+  await servers.ask(1, "znodes/app/mail?parents", { method: "PUT", body: '{\n  "limit": 20,\n  "burst": 5\n}\n' });
+  await take("docs/images/cluster.png", servers.home(1), (page) => page.getByText("3 of 3").first().waitFor());
+  const loaded = (page) => page.getByText('"burst"').first().waitFor();
+  await take("docs/images/browser.png", `${servers.home(1)}#/znodes/app/mail`, loaded, { height: 600 });
 } finally {
+  await servers?.end();
   await browser.close();
   server.close();
 }

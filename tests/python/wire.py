@@ -83,6 +83,8 @@ def auth(session: Session, scheme: str, proof: str) -> None:
 
 def digest_md5(session: Session, user: str, password: str, encoding: str = "utf-8") -> None:
     challenge = dict(re.findall(r'(\w+)="(.*?)"', (session.sasl(b"") or b"").decode()))
+    if not challenge:
+        raise RefusedError("no challenge")
     nonce = challenge["nonce"]
     secret = hashlib.md5(f"{user}:zk-sasl-md5:{password}".encode(encoding)).digest()
     first = hashlib.md5(secret + f":{nonce}:c".encode()).hexdigest()

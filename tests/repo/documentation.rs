@@ -66,6 +66,38 @@ fn comments_point_to_sections_that_exist() {
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
 
+/// Readers of a published crate have no `docs/`, so only plain comments may point there.
+#[test]
+fn rustdoc_cites_no_page_of_the_manual() {
+    for (path, text) in ["core", "native"]
+        .iter()
+        .flat_map(|it| texts(&root().join(it)))
+    {
+        for line in text
+            .lines()
+            .map(str::trim)
+            .filter(|it| it.contains("docs/"))
+        {
+            assert!(
+                !line.starts_with("///") && !line.starts_with("//!"),
+                "{path:?}: {line}"
+            );
+        }
+    }
+}
+
+#[test]
+fn only_pages_for_developers_link_to_the_design_rules() {
+    let readme = Page::read(&root().join("README.md")).expect("there is a README");
+    for link in ["learn", "use", "operate"]
+        .iter()
+        .flat_map(|it| readme.section(it).links())
+    {
+        let text = fs::read_to_string(root().join(&link)).expect("the page exists");
+        assert!(!text.contains("design-rules.md"), "{link}");
+    }
+}
+
 /// A path in backticks, such as `core/src/lib.rs`, is a file or a folder of the repository.
 #[test]
 fn paths_in_the_text_exist() {
@@ -118,9 +150,7 @@ fn every_invariant_has_its_promise() {
 fn the_settings_are_those_of_the_server() {
     let path = root().join("docs/settings.md");
     let page = fs::read_to_string(&path).expect("the page");
-    let (before, _) = page
-        .split_once("| Setting |")
-        .expect("the page has a table");
+    let (before, _) = page.split_once("## ").expect("the page has a table");
     let current = format!("{before}{}", otterkeeper::config::markdown());
     if std::env::var_os("OTTERKEEPER_REWRITE").is_some() {
         fs::write(path, current).expect("the page can be written");

@@ -27,6 +27,7 @@ header-building = building…
 header-building-what = The server is still compiling. You can switch to the real nodes as soon as they run.
 header-simulated = Simulated
 header-simulated-what = The same code, running in your browser
+header-manual = Manual
 header-menu = Menu
 news-connecting = Connecting to the nodes…
 news-first = Node { $node } is the leader. Go ahead, pull the plug.

@@ -27,6 +27,7 @@ header-building = 빌드 중…
 header-building-what = 서버를 아직 컴파일하고 있습니다. 실제 노드가 실행되면 바로 전환할 수 있습니다.
 header-simulated = 시뮬레이션
 header-simulated-what = 같은 코드가 브라우저 안에서 실행됩니다
+header-manual = 설명서
 header-menu = 메뉴
 news-connecting = 노드에 연결하는 중…
 news-first = 노드 { $node }이(가) 리더입니다. 전원을 뽑아 보세요.

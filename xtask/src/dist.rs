@@ -155,7 +155,7 @@ fn archive(folder: &Path, root: &Path) -> Result<PathBuf> {
 
 fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
     let architecture = said(Command::new("dpkg").arg("--print-architecture"))?;
-    let libc = said(Command::new("getconf").arg("GNU_LIBC_VERSION"))?;
+    let libc = needed_libc(&root.join(BINARY))?;
     let source = crate::root().join("deploy/debian");
     follow_debian_policy(&source, root)?;
     let mut bytes = 0;
@@ -167,8 +167,7 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
         .replace("{maintainer}", &maintainer())
         .replace("{architecture}", &architecture)
         .replace("{kilobytes}", &bytes.div_ceil(1_024).to_string())
-        // The binary needs no newer one than that of this machine.
-        .replace("{libc}", libc.trim_start_matches("glibc "));
+        .replace("{libc}", &libc);
     let about = root.join("DEBIAN");
     copy(&source, &about)?;
     for document in ["changelog", "copyright"] {
@@ -187,6 +186,25 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
         .run()?;
     fs::remove_dir_all(about)?;
     Ok(package)
+}
+
+/// The newest version of glibc that the dynamic linker will ask for.
+fn needed_libc(binary: &Path) -> Result<String> {
+    let headers = said(Command::new("objdump").arg("--private-headers").arg(binary))?;
+    let minor = |word: &str| match word {
+        "GLIBC_ABI_DT_RELR" => Some(36),
+        _ => word
+            .strip_prefix("GLIBC_2.")?
+            .split('.')
+            .next()?
+            .parse::<u32>()
+            .ok(),
+    };
+    let newest = headers.split_whitespace().filter_map(minor).max();
+    Ok(format!(
+        "2.{}",
+        newest.context("the server is not linked against glibc")?
+    ))
 }
 
 /// Changes the files of the archive into those that Debian expects.
@@ -223,7 +241,7 @@ fn maintainer() -> String {
     format!("{name} <{address}>")
 }
 
-/// The one line that a program prints.
+/// What a program prints.
 fn said(command: &mut Command) -> Result<String> {
     let output = command.output()?;
     ensure!(output.status.success(), "{command:?} fails");

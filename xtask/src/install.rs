@@ -152,6 +152,12 @@ pub(crate) fn axe() -> Result<PathBuf> {
     npm("axe-core", AXE)
 }
 
+/// Installs the library that draws the manual's diagrams, and returns its folder.
+pub(crate) fn mermaid() -> Result<PathBuf> {
+    node()?;
+    npm("@mermaid-js/tiny", "12.4.0")
+}
+
 /// Installs ESLint, and returns its folder.
 pub(crate) fn eslint() -> Result<PathBuf> {
     node()?;

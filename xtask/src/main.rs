@@ -82,13 +82,13 @@ enum Command {
         /// and their budgets as JSON, and fails if a budget is exceeded
         #[arg(long)]
         measure: bool,
-        /// Regenerates the README's screenshot, web/screenshot.png
+        /// Regenerates the pictures of the README and the manual
         #[arg(long, conflicts_with_all = ["measure", "publish"])]
         picture: bool,
         /// Tests the first screen and one lesson of the draft page in Firefox
         #[arg(long, conflicts_with_all = ["measure", "picture", "publish"])]
         firefox: bool,
-        /// Publishes the page to this site folder. Also keeps a copy under its core's hash, next to those of earlier
+        /// Builds the site in this folder: the page and the manual. Also keeps the page under its core's hash, next to those of earlier
         /// builds, so that old links keep working
         #[arg(long, value_name = "FOLDER", conflicts_with = "measure")]
         publish: Option<PathBuf>,

@@ -23,7 +23,7 @@ use self::suites::{DEEP_SEARCH, LONG, PROCESSES, PROGRAMS, REST, SIMULATIONS, SW
 use crate::screen::say;
 use crate::step::{Step, both, in_background};
 use crate::toolchain::{self, Toolchain};
-use crate::{dist, install, npm, page, play, server, versus};
+use crate::{dist, install, npm, page, play, server, versus, web};
 
 /// How many random clusters run with `--quick`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
@@ -266,6 +266,9 @@ fn rest(report: &Report) -> Result<()> {
             report.prepare(npm_package(report, &runner.server, &tarball, &sample, &[]));
         }
         report.prepare(chart::render(report, &runner.server));
+        if let Some(page) = &page {
+            report.prepare(site(report, page, &runner.server));
+        }
     };
     both(|| in_background(compute), wait);
     Ok(())
@@ -355,6 +358,16 @@ fn against_zookeeper(runner: &Runner, server: &Path) -> Result<()> {
             .env("OTTERKEEPER_OTHER_ZOOKEEPERS", others.join(","))
             .limit(LONG_LIMIT)
     });
+    Ok(())
+}
+
+fn site(report: &Report, page: &Path, server: &Path) -> Result<()> {
+    let step = browser_tests(
+        "the site",
+        "tests/browser/site.mjs",
+        install::light_chromium,
+    )?;
+    in_browser(report, step, &web::test_site(page)?, server);
     Ok(())
 }
 
@@ -448,14 +461,16 @@ fn digest() -> Result<PathBuf> {
 
 /// Installs a browser and its driver, and returns the step that runs the browser tests.
 fn browser(what: &str, install_browser: fn() -> Result<PathBuf>) -> Result<Step> {
+    browser_tests(what, "tests/browser/page.mjs", install_browser)
+}
+
+fn browser_tests(what: &str, file: &str, install_browser: fn() -> Result<PathBuf>) -> Result<Step> {
     let chromium = install_browser()?;
-    Ok(
-        node_tests(what, Path::new("node"), "tests/browser/page.mjs")
-            .env("TMPDIR", install::browser::temp_folder(&chromium)?)
-            .env("OTTERKEEPER_CHROMIUM", chromium)
-            .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)
-            .env("OTTERKEEPER_AXE", install::axe()?),
-    )
+    Ok(node_tests(what, Path::new("node"), file)
+        .env("TMPDIR", install::browser::temp_folder(&chromium)?)
+        .env("OTTERKEEPER_CHROMIUM", chromium)
+        .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)
+        .env("OTTERKEEPER_AXE", install::axe()?))
 }
 
 fn in_browser(report: &Report, step: Step, page: &Path, server: &Path) {

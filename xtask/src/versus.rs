@@ -1,11 +1,10 @@
 //! `cargo xtask versus`: Otterkeeper beside ZooKeeper 3.9.5 on this machine, three processes each, in turn,
-//! with the same load from `otterkeeper bench`. Beside them stand etcd, if it is installed, and the floor: servers that do the
+//! with the same load from `otterkeeper bench`. Beside them stands the floor: servers that do the
 //! least there is to do. The figure of a cell is the median of its rounds, and the results are ratios of medians, because a machine's speed drifts.
 
 mod client;
 mod deployed;
 mod ensemble;
-mod etcd;
 mod large;
 mod memory;
 mod observe;
@@ -24,8 +23,6 @@ use comfy_table::{CellAlignment, Table, presets};
 use serde_json::{Value, json};
 
 use self::ensemble::{Ensemble, Kind};
-use self::etcd::Etcd;
-use crate::install;
 use crate::screen::say;
 use crate::step::Step;
 
@@ -115,8 +112,7 @@ struct Cell {
     window: u32,
     /// Reports of `otterkeeper bench`, a list for each kind of server.
     runs: [Vec<Value>; 2],
-    /// The same for etcd and for the floor.
-    etcd: Vec<Value>,
+    /// The same for the floor.
     floor: Vec<Value>,
 }
 
@@ -146,10 +142,6 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
         };
         return Ok(ExitCode::from(u8::from(!held)));
     }
-    let has_etcd = args.only.is_none() && !args.at_leader && install::has("etcd");
-    if has_etcd {
-        etcd::build()?;
-    }
     let mut cells = cells(args.mix);
     let mut syncs = Vec::new();
     for round in 1..=args.rounds {
@@ -169,14 +161,6 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
                 }
             }
             ensemble.stop();
-        }
-        if has_etcd {
-            let etcd = Etcd::start()?;
-            for cell in &mut cells {
-                let report = etcd.measure(cell, args)?;
-                tell(round, "etcd", cell, &report);
-                cell.etcd.push(report);
-            }
         }
     }
     let mut gaps = [Vec::new(), Vec::new()];
@@ -262,7 +246,6 @@ fn cells(mix: bool) -> Vec<Cell> {
                     connections,
                     window,
                     runs: [Vec::new(), Vec::new()],
-                    etcd: Vec::new(),
                     floor: Vec::new(),
                 });
             }
@@ -475,7 +458,6 @@ fn table(cells: &[Cell]) -> Table {
         "ZooKeeper ops/s",
         "Otterkeeper ops/s",
         "ratio",
-        "etcd ops/s",
         "of the floor",
         "p50 us",
         "ours",
@@ -492,7 +474,6 @@ fn table(cells: &[Cell]) -> Table {
             format!("{:.0}", cell.rate(zk)),
             format!("{:.0}", cell.rate(otter)),
             format!("{:.2}", cell.rate(otter) / cell.rate(zk)),
-            format!("{:.0}", rate(&cell.etcd)),
             format!("{:.2}", cell.of_floor(otter)),
             format!("{:.0}", cell.latency(zk, "p50_us")),
             format!("{:.0}", cell.latency(otter, "p50_us")),
@@ -529,7 +510,6 @@ fn result(cells: &[Cell], syncs: &[f64], gaps: &[Vec<f64>; 2]) -> Value {
             "cpu_ratio": cell.cpu(otter) / cell.cpu(zk),
             "of_floor": cell.of_floor(otter),
             "floor": cell.floor,
-            "etcd": cell.etcd,
             zk.name(): cell.runs[zk as usize],
             otter.name(): cell.runs[otter as usize],
         })

@@ -1,5 +1,6 @@
 //! `cargo xtask web`: builds the optimised page, then prints its size, measures it, photographs it or publishes it.
 
+mod manual;
 mod publish;
 
 use std::ffi::OsStr;
@@ -12,7 +13,7 @@ use anyhow::{Context, Result};
 pub(crate) use self::publish::Addresses;
 use crate::files::files;
 use crate::screen::{self, say};
-use crate::{install, page, step};
+use crate::{install, page, server, step};
 
 /// Extensions of the compressed copies.
 const GZIP: &str = "gz";
@@ -33,10 +34,10 @@ pub(crate) fn web(
     }
     let page = page::optimised()?;
     if measure {
-        return in_browser("tests/browser/measure.mjs", &page);
+        return in_browser("tests/browser/measure.mjs", &page, None);
     }
     if picture {
-        return in_browser("tests/browser/picture.mjs", &page);
+        return in_browser("tests/browser/picture.mjs", &page, Some(server::staging()?));
     }
     let total = |suffix: Option<&str>| -> Result<u64> {
         let mut sum = 0;
@@ -56,8 +57,25 @@ pub(crate) fn web(
     ));
     if let Some(folder) = publish {
         publish::publish(&page, folder, addresses, page::compress)?;
+        manual::build(folder)?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Builds the site for its tests, with this page and without compressed copies.
+pub(crate) fn test_site(page: &Path) -> Result<PathBuf> {
+    let site = crate::target("xtask/site");
+    if site.exists() {
+        fs::remove_dir_all(&site)?;
+    }
+    publish::publish(page, &site, &Addresses::default(), |_| Ok(()))?;
+    manual::build(&site)?;
+    step::Step::new("check the types of the manual's script", "node")
+        .args(&[install::typescript()?.join("bin/tsc")])
+        .args(&["--strict", "--noEmit", "--checkJs", "--target", "es2022"])
+        .args(&["xtask/manual/manual.js"])
+        .run()?;
+    Ok(site)
 }
 
 /// `cargo xtask web --firefox`.
@@ -70,16 +88,21 @@ pub(crate) fn in_firefox() -> Result<ExitCode> {
 }
 
 /// Runs a script that drives the page in headless Chromium.
-fn in_browser(script: &str, page: &Path) -> Result<ExitCode> {
+fn in_browser(script: &str, page: &Path, server: Option<PathBuf>) -> Result<ExitCode> {
     let tools = [
         ("OTTERKEEPER_CHROMIUM", install::chromium()?),
         ("OTTERKEEPER_PLAYWRIGHT", install::playwright()?),
     ];
-    drive(script, page, tools)
+    let server = server.map(|it| ("OTTERKEEPER_BIN", it));
+    drive(script, page, tools.into_iter().chain(server))
 }
 
 /// Runs a script with the variables that point to a browser and its driver.
-fn drive(script: &str, page: &Path, tools: [(&str, PathBuf); 2]) -> Result<ExitCode> {
+fn drive(
+    script: &str,
+    page: &Path,
+    tools: impl IntoIterator<Item = (&'static str, PathBuf)>,
+) -> Result<ExitCode> {
     let mut command = Command::new("node");
     command
         .arg(script)

@@ -1,6 +1,7 @@
-//! The names and types of earlier releases, as conversions around the current ones
-//! (docs/compatibility.md). They are re-exported at their released paths. This module's own path is
+//! The names and types of earlier releases, as conversions around the current ones.
+//! They are re-exported at their released paths. This module's own path is
 //! not stable: it is public only so that the simulator can share `convert`.
+// See docs/compatibility.md.
 
 #![allow(deprecated, missing_docs, non_upper_case_globals)]
 

@@ -1,5 +1,5 @@
-//! A node's settings, and the limits that are the same everywhere. Every queue and every message has a limit
-//! (docs/design-rules.md#limits).
+//! A node's settings, and the limits that are the same everywhere. Every queue and every message has a limit.
+// See docs/design-rules.md#limits.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -35,7 +35,8 @@ pub const RESERVE_WAIT: Span = Span::from_ms(10);
 /// another step.
 pub const APPLY_LATER_FROM: u32 = 32;
 
-/// The newest feature level that this version supports (docs/design-rules.md#feature-levels).
+/// The newest feature level that this version supports.
+// See docs/design-rules.md#feature-levels.
 pub const FEATURE_LEVEL: u32 = 5;
 
 /// The feature level from which new sessions get passwords that a copy of the data does not repeat.
@@ -110,12 +111,14 @@ pub struct NodeConfig {
     /// Whether news of a commit goes with the next entries if these follow soon, and otherwise without an answer. Servers
     /// have this; simulated clusters show each message.
     pub spares_messages: bool,
-    /// Longest time for which commands wait for those of other clients, to share their messages and syncs
-    /// (docs/design-rules.md#batches). Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
+    /// Longest time for which commands wait for those of other clients, to share their messages and syncs.
+    /// Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
+    // See docs/design-rules.md#batches.
     pub batch_wait: Span,
-    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes without such followers
-    /// (docs/design-rules.md#reserve). Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve, and a node
+    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes without such followers.
+    /// Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve, and a node
     /// applies only what is on its own disk.
+    // See docs/design-rules.md#reserve.
     pub reserve_wait: Span,
     /// From this many committed entries on, a step leaves them to the next one, which is due at once. Peers and the disk
     /// then get their work first, and do it while this node applies. Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
@@ -180,10 +183,11 @@ pub struct NodeConfig {
     /// Bytes of one snapshot part.
     pub snapshot_part_bytes: u64,
     /// Encoded bytes of the log in memory at which a snapshot is taken. It must also exceed twice
-    /// `keep_bytes`, and be in proportion to the tree (docs/design-rules.md#snapshots).
+    /// `keep_bytes`, and be in proportion to the tree.
+    // See docs/design-rules.md#snapshots.
     pub compact_bytes: u64,
-    /// Entries of the log in memory at which a snapshot is taken. A large tree waits for more
-    /// (docs/design-rules.md#snapshots).
+    /// Entries of the log in memory at which a snapshot is taken. A large tree waits for more.
+    // See docs/design-rules.md#snapshots.
     pub compact_entries: u64,
     /// Entries that stay in the log although a snapshot covers them, so that slow followers do not need the snapshot.
     pub keep_entries: u64,
@@ -231,8 +235,8 @@ pub struct NodeConfig {
     /// serve every connection.
     pub enforce_auth: Vec<String>,
 
-    /// Applied entries between two comparisons of the members' states
-    /// (docs/design-rules.md#consistency-check).
+    /// Applied entries between two comparisons of the members' states.
+    // See docs/design-rules.md#consistency-check.
     pub digest_every: u64,
 
     /// Whether the node emits `Note`s.
@@ -373,7 +377,8 @@ impl NodeConfig {
     }
 
     /// Whether this node has this planted bug. The server is built without planted bugs, and there the answer
-    /// is constant (docs/design-rules.md#planted-bugs).
+    /// is constant.
+    // See docs/design-rules.md#planted-bugs.
     #[must_use]
     #[inline]
     pub fn has(&self, bug: Flaw) -> bool {

@@ -1,5 +1,6 @@
-//! Flow control around a node, without sockets or clocks (docs/design-rules.md#flow-control). The server and the
+//! Flow control around a node, without sockets or clocks. The server and the
 //! simulator drive the same code. It is public only for the server, and may change in any version.
+// See docs/design-rules.md#flow-control.
 
 mod link_queue;
 mod send_buffer;

@@ -1,5 +1,4 @@
-//! Decides which cluster a server belongs to, and what it may serve
-//! (docs/members.md#the-states-of-a-server).
+//! Decides which cluster a server belongs to, and what it may serve.
 //!
 //! Like the node, a [`Lifecycle`] performs no I/O. Its durable state is one [`Record`]. After each
 //! call, the driver carries out all outputs in order, and only then sends a reply or a greeting. A
@@ -17,6 +16,7 @@
 //! | an old copy stands aside, or stops | `old_copies::refuse_if_old_copy` |
 //! | a mirror takes over | `take_over::obstacles` |
 //! | a cluster yields to an older one | `rivals::may_yield` |
+// See docs/members.md#the-states-of-a-server.
 
 mod admission;
 mod changes;

@@ -22,7 +22,8 @@ pub struct Member {
     /// The member's number.
     pub id: NodeId,
     /// The random number of the member's data directory. A member may come back with its number and another
-    /// data directory, but then it is another replica (docs/design-rules.md#identity).
+    /// data directory, but then it is another replica.
+    // See docs/design-rules.md#identity.
     pub replica: ReplicaId,
     /// The address for other members. Only drivers read it; empty if they need none.
     pub address: String,

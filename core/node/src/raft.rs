@@ -27,7 +27,8 @@
 //! `replication/snapshot.rs`, and linearizable reads (paper, section 8) in `read.rs`.
 //!
 //! A condition of the form `config.has(..)` plants a bug, to prove that the simulator catches it.
-//! It is constant `false` in the server, so read past it (docs/design-rules.md#planted-bugs).
+//! It is constant `false` in the server, so read past it.
+// See docs/design-rules.md#planted-bugs.
 
 pub mod halt;
 pub mod message;

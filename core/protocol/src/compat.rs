@@ -1,5 +1,5 @@
-//! The names and types of earlier releases, as conversions around the current ones
-//! (docs/compatibility.md).
+//! The names and types of earlier releases, as conversions around the current ones.
+// See docs/compatibility.md.
 
 #![allow(deprecated, missing_docs, non_upper_case_globals)]
 

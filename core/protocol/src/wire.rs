@@ -3,8 +3,8 @@
 //! Every decoder is total: any input gives a value or an error, never a panic, and never an allocation larger than the
 //! input allows.
 //!
-//! Each [`format`] starts with its own version, and the types behind a version are frozen
-//! (`docs/design-rules.md#format-versions`).
+//! Each [`format`] starts with its own version, and the types behind a version are frozen.
+// See docs/design-rules.md#format-versions.
 
 pub mod client;
 #[doc(hidden)]

@@ -2,8 +2,7 @@
 //!
 //! This package serves the `otterkeeper` package, which re-exports the parts that are stable. Programs that talk to a
 //! cluster need only `otterkeeper-client`.
-//!
-//! docs/architecture.md#modules describes the modules, and which may use which.
+// docs/architecture.md#modules describes the modules, and which may use which.
 
 pub mod api;
 mod compat;

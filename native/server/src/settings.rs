@@ -65,10 +65,14 @@ impl Settings {
             .with_context(|| format!("the settings in {} cannot be read", path.display()))?;
         let mut file = parse(&text)
             .with_context(|| format!("the settings in {} are not valid", path.display()))?;
-        let conflicts = Vec::from_iter(SETTINGS.iter().filter_map(|it| {
-            (self.0.get(it.name)? != file.0.get(it.name)?)
-                .then(|| format!("--{} or {}", it.name, it.variable()))
-        }));
+        let conflicts = SETTINGS.iter().filter(|it| {
+            self.0
+                .get(it.name)
+                .zip(file.0.get(it.name))
+                .is_some_and(|(a, b)| a != b)
+        });
+        let conflicts =
+            Vec::from_iter(conflicts.map(|it| format!("--{} or {}", it.name, it.variable())));
         if file.is_pinned() && !conflicts.is_empty() {
             bail!(
                 "the settings in {} are pinned, but these contradict them:\n  {}\n\
@@ -306,7 +310,9 @@ fn type_name(value: &Value) -> &'static str {
 
 impl clap::Args for Settings {
     fn augment_args(command: Command) -> Command {
-        command.args(SETTINGS.iter().map(arg))
+        command.args(table::GROUPS.iter().flat_map(|(heading, settings)| {
+            settings.iter().map(|it| arg(it).help_heading(*heading))
+        }))
     }
 
     fn augment_args_for_update(command: Command) -> Command {

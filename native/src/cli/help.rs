@@ -95,6 +95,35 @@ pub(crate) fn with_help(root: Command) -> Command {
     root.after_help(list)
         .help_template("{about-with-newline}\n{usage-heading} {usage}{after-help}")
         .mut_subcommands(|command| with_examples("", with_paths_explained(command)))
+        .mut_subcommand("serve", with_short_summary)
+}
+
+/// Keeps `serve -h` to what a first cluster needs.
+fn with_short_summary(serve: Command) -> Command {
+    serve.mut_args(|arg| {
+        let summary = match arg.get_id().as_str() {
+            "config" => "Read settings from this TOML file",
+            "zoo_cfg" => "Read ZooKeeper's configuration",
+            "check" => "Print what a start would do, and exit",
+            "id" => "ID of this member",
+            "data" => "Directory for its data",
+            "listen" => "Address for HTTP and the other members",
+            "zk-listen" => "Address for ZooKeeper's clients",
+            "peer" => "A member of the cluster; repeat for each",
+            _ => return arg.hide_short_help(true),
+        };
+        let long = arg
+            .get_long_help()
+            .or(arg.get_help())
+            .cloned()
+            .unwrap_or_default();
+        let variable = arg
+            .get_env()
+            .map(|name| format!("\n\n[env: {}]", name.display()));
+        arg.long_help(format!("{long}{}", variable.unwrap_or_default()))
+            .help(summary)
+            .hide_env(true)
+    })
 }
 
 /// Adds the examples to a command and to those below it. `above` is the name of the command that it belongs to.
@@ -221,6 +250,19 @@ mod tests {
                 assert!(Cli::from_arg_matches(&matches).is_ok(), "{example}");
             }
         }
+    }
+
+    #[test]
+    fn the_summary_of_serve_fits_one_screen() {
+        let root = with_help(Cli::command()).term_width(WIDTH);
+        let help = root
+            .try_get_matches_from(["otterkeeper", "serve", "-h"])
+            .unwrap_err()
+            .to_string();
+        assert!(
+            help.lines().count() <= 24 && help.contains("--peer"),
+            "{help}"
+        );
     }
 
     #[test]

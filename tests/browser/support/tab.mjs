@@ -199,7 +199,7 @@ export async function allHold(page) {
   assert.match(await page.getByTestId("promises").innerText(), /30/);
 }
 
-const TYPES = {
+export const TYPES = {
   ".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".wasm": "application/wasm",
   ".svg": "image/svg+xml", ".png": "image/png",
 };

@@ -174,7 +174,7 @@ fn files_of_every_folder_and_kind_are_read() {
         "SECURITY.md",
         "deploy/Dockerfile",
         "tests/browser/page.mjs",
-        "xtask/etcd/main.rs",
+        "xtask/pack/main.rs",
     ] {
         assert!(
             files.get(path).is_some_and(|text| !text.is_empty()),

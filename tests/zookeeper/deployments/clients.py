@@ -176,9 +176,11 @@ def owner():
     raise AssertionError("no client gets in")
 
 
-def fill():
+def fill(version):
     with owner() as session:
         for path, reader in ZNODES.items():
+            if version.startswith("3.4"):  # It takes no prefix length.
+                reader = reader.replace("127.0.0.0/8", "127.0.0.1")
             # ZooKeeper refuses a scheme whose provider is off.
             assert works(session.create, path, path.encode(), reader) or path in ("/sasl", "/x509")
         session.on(SET, "/open", sized(b"\0\xff") + ANY_VERSION)

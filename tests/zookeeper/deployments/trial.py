@@ -69,7 +69,7 @@ def record(row, servers):
     if row.restart == "before":
         stop(servers)
         start_zookeeper(row, servers)
-    clients.fill()
+    clients.fill(row.version)
     seen = observe(row, servers) | {
         "tree": clients.tree(),
         "serving": serving(servers),

@@ -11,6 +11,8 @@ use crate::core_hash::core_hash;
 use crate::files::copy;
 use crate::screen::say;
 
+const MANUAL: &str = r#"<link id="manual" rel="help" href="manual/">"#;
+
 /// What a page cannot know before it is published.
 #[derive(Default, clap::Args)]
 pub(crate) struct Addresses {
@@ -39,7 +41,7 @@ impl Addresses {
             .as_ref()
             .map(|url| format!(r#"<link id="source" rel="vcs-git" href="{url}">"#));
         format!(
-            r#"<meta property="og:image" content="{site}/preview.png">{}"#,
+            r#"<meta property="og:image" content="{site}/preview.png">{MANUAL}{}"#,
             source.unwrap_or_default()
         )
     }

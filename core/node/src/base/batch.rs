@@ -1,5 +1,6 @@
-//! When the commands that wait at a node leave together (docs/design-rules.md#batches). A batch counts commands and
+//! When the commands that wait at a node leave together. A batch counts commands and
 //! never holds one, so it decides nothing but the moment.
+// See docs/design-rules.md#batches.
 
 use super::time::{Span, Time};
 

@@ -204,7 +204,8 @@ pub enum NodeInput {
         /// Whether it expires now, although its client may still rely on it. Only tests want that.
         at_once: bool,
     },
-    /// Limits this node's memory (docs/design-rules.md#memory-budget). `u64::MAX` is no limit.
+    /// Limits this node's memory. `u64::MAX` is no limit.
+    // See docs/design-rules.md#memory-budget.
     MemoryBudget {
         /// The counted size of the tree from which writes may not grow it.
         tree_bytes: u64,

@@ -86,7 +86,8 @@ impl Replica {
             && !matches!(self.barred, Some(Outage::Yielded | Outage::OldCopy))
     }
 
-    /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).
+    /// Whether this node needs a lease to send anything to a session.
+    // See docs/design-rules.md#session-leases.
     pub(super) fn has_leases(&self) -> bool {
         LEASE_LEVEL <= self.machine.features() && !self.config.has(Flaw::ServesWithoutLease)
     }

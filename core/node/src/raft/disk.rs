@@ -1,5 +1,5 @@
 //! What of this node's memory is on its disk, and the messages that wait for the rest. A message leaves only
-//! when the facts that it states are durable (docs/design-rules.md#withholding).
+//! when the facts that it states are durable.
 //!
 //! Each write in flight *claims* an index: once the write is reported, disk and memory are equal up to there.
 //! A claim speaks of the log as it is now, so a truncation lowers it. An example, with entries shown by their
@@ -13,6 +13,7 @@
 //!
 //! When write 7 is reported, the disk may still hold the old entries 3 and 4. Entry 3 of term 3 becomes
 //! durable by the write that holds it.
+// See docs/design-rules.md#withholding.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

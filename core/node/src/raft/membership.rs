@@ -288,12 +288,13 @@ impl Raft {
         possible.any(|placed| placed.votes(id, replica))
     }
 
-    /// Checks whether this node may exchange messages with a data directory under this member number
-    /// (docs/design-rules.md#identity). Both ends of a link check before they use it. `since` is the index of
+    /// Checks whether this node may exchange messages with a data directory under this member number.
+    /// Both ends of a link check before they use it. `since` is the index of
     /// the newest configuration that the other end knows, or 0.
     ///
     /// # Errors
     /// Why not, with the remedy. A later check may succeed.
+    // See docs/design-rules.md#identity.
     pub fn admits(&self, id: NodeId, replica: ReplicaId, since: Index) -> Result<(), String> {
         let own = &self.membership.list[self.membership.list.len() - 1];
         let mut possible = self.membership.possible(self.commit).iter();

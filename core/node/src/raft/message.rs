@@ -19,15 +19,16 @@ pub struct Entry {
     /// The entry's index, and the term of the leader that made it.
     pub id: LogId,
     /// The timestamp: the leader's wall clock when it made the entry, but at least the previous timestamp.
-    /// Clients see this time in `Stat`, so that it is the same on every replica
-    /// (docs/design-rules.md#clocks).
+    /// Clients see this time in `Stat`, so that it is the same on every replica.
+    // See docs/design-rules.md#clocks.
     pub stamp: Time,
     /// The content of the entry.
     pub payload: Payload,
 }
 
 impl Entry {
-    /// The entry's bytes on the wire and on disk, without the frame around it (docs/design-rules.md#limits).
+    /// The entry's bytes on the wire and on disk, without the frame around it.
+    // See docs/design-rules.md#limits.
     #[must_use]
     pub fn encoded_bytes(&self) -> u64 {
         let payload = match &self.payload {
@@ -241,7 +242,8 @@ pub enum Message {
 }
 
 impl Message {
-    /// The message's bytes on the wire, without the frame around it (docs/design-rules.md#limits).
+    /// The message's bytes on the wire, without the frame around it.
+    // See docs/design-rules.md#limits.
     #[must_use]
     pub fn encoded_bytes(&self) -> u64 {
         let rest = match self {

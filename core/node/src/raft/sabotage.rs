@@ -1,5 +1,5 @@
-//! Code that only planted bugs run. None of it is part of Raft
-//! (docs/design-rules.md#planted-bugs).
+//! Code that only planted bugs run. None of it is part of Raft.
+// See docs/design-rules.md#planted-bugs.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -133,8 +133,8 @@ impl Raft {
         self.log.last()
     }
 
-    /// By how much the timestamp of the last entry is ahead of this node's clock
-    /// (docs/design-rules.md#clocks).
+    /// By how much the timestamp of the last entry is ahead of this node's clock.
+    // See docs/design-rules.md#clocks.
     #[must_use]
     pub fn stamp_ahead(&self) -> Span {
         self.log.last_stamp().since(self.now)
@@ -281,8 +281,8 @@ impl Raft {
         self.disk.withheld()
     }
 
-    /// Feeds the state of the protocol and the rolling hash of the log into a digest
-    /// (docs/design-rules.md#determinism).
+    /// Feeds the state of the protocol and the rolling hash of the log into a digest.
+    // See docs/design-rules.md#determinism.
     pub fn digest(&self, into: &mut impl FnMut(u64)) {
         let index = |id: Option<NodeId>| id.map_or(0, |id| id.0);
         into(self.vote.term.0);

@@ -143,8 +143,9 @@ pub enum LogCommand {
         /// The operations.
         operations: Batch<Operation>,
     },
-    /// Revokes a session for an administrator (docs/design-rules.md#session-leases). The command
+    /// Revokes a session for an administrator. The command
     /// runs once for each origin, and needs feature level 4.
+    // See docs/design-rules.md#session-leases.
     #[serde(skip)]
     EndSession {
         /// The member that was asked, with a ticket as for `Open`.

@@ -110,7 +110,8 @@ number! {
 }
 
 /// A random ID that is generated when a data directory is created and is never reused. A member with a new data
-/// directory is a different replica (`docs/design-rules.md#identity`). 0 means unknown.
+/// directory is a different replica. 0 means unknown.
+// See docs/design-rules.md#identity.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,
 )]

@@ -183,7 +183,8 @@ impl Client {
     }
 
     /// Notes that a request sent at this time was answered, which proves that the session exists. The proof is
-    /// good for the two thirds of the timeout that servers allow for (docs/design-rules.md#session-leases).
+    /// good for the two thirds of the timeout that servers allow for.
+    // See docs/design-rules.md#session-leases.
     pub(super) fn is_sure(&mut self, sent: Time, out: &mut Vec<Output>) {
         let trusted = match self.suspends_late {
             true => self.timeout,

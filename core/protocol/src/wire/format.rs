@@ -6,7 +6,8 @@ use core::fmt;
 
 /// A kind of bytes with a version of its own.
 ///
-/// The types behind a version are frozen, see `docs/design-rules.md#format-versions`.
+/// The types behind a version are frozen.
+// See docs/design-rules.md#format-versions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Format {
     /// What error texts call the bytes, for example "trace".

@@ -8,8 +8,7 @@
 //! reply. The session stays open while the connection answers WebSocket pings, as every library and browser
 //! does by itself, and for `timeout_ms` after that, so that a client can reconnect. Requests may be sent
 //! without waiting for replies. Each reply carries the `id` of its request.
-//!
-//! `docs/websocket.md` describes all operations, replies and errors, and has sample clients.
+// `docs/websocket.md` describes all operations, replies and errors, and has sample clients.
 //!
 //! An invalid text frame is answered with `{"id": .., "error": "BAD_REQUEST", "message": ".."}`, and the
 //! connection stays open. An invalid binary frame closes it.

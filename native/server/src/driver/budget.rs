@@ -1,4 +1,5 @@
-//! How a member divides its memory (docs/design-rules.md#memory-budget).
+//! How a member divides its memory.
+// See docs/design-rules.md#memory-budget.
 
 use otterkeeper_node::config::NodeConfig;
 

@@ -1,5 +1,5 @@
-//! Methods of [`NodeHandle`] that tell connections when to wait, and wake them afterwards
-//! (docs/design-rules.md#flow-control).
+//! Methods of [`NodeHandle`] that tell connections when to wait, and wake them afterwards.
+// See docs/design-rules.md#flow-control.
 
 use std::rc::Rc;
 

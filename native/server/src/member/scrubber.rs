@@ -1,5 +1,5 @@
-//! Looks for damaged files while the data is still in memory, and replaces them
-//! (docs/design-rules.md#scrubbing).
+//! Looks for damaged files while the data is still in memory, and replaces them.
+// See docs/design-rules.md#scrubbing.
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! The access table: what each HTTP route, four-letter word and client operation reveals or changes, and thereby who may
 //! use it. A route or word without a row is refused, and an operation without one does not compile.
-//!
-//! To add a route: mount its handler in `api/http/v1.rs`, add a row to [`ROUTES`], and list it in `docs/access.md` and in the
-//! expectations of `tests/security/access/doors.rs`. Tests fail until all four agree. The handler needs no check of its own.
+//
+// To add a route: mount its handler in `api/http/v1.rs`, add a row to [`ROUTES`], and list it in `docs/access.md` and in the
+// expectations of `tests/security/access/doors.rs`. Tests fail until all four agree. The handler needs no check of its own.
 
 use otterkeeper_node::request::Request;
 

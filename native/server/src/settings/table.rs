@@ -17,25 +17,26 @@ use super::setting::{Preset, Setting};
 const DAY_MS: u64 = 86_400_000;
 const MAX_U32: u64 = u32::MAX as u64;
 
-const GROUPS: &[&[Setting]] = &[
-    network::SETTINGS,
-    logins::SETTINGS,
-    protection::SETTINGS,
-    timing::SETTINGS,
-    clients::SETTINGS,
-    storage::SETTINGS,
-    swap::SETTINGS,
+/// The settings under their headings.
+pub(super) const GROUPS: &[(&str, &[Setting])] = &[
+    ("Identity and network", network::SETTINGS),
+    ("Client authentication", logins::SETTINGS),
+    ("TLS and administration", protection::SETTINGS),
+    ("Timing", timing::SETTINGS),
+    ("Client features and limits", clients::SETTINGS),
+    ("Storage and logs", storage::SETTINGS),
+    ("Replacing ZooKeeper", swap::SETTINGS),
 ];
 
 /// All settings, in the order of `--help`.
 pub const SETTINGS: &[Setting] = &{
-    let mut all = [GROUPS[0][0]; count(GROUPS.len())];
+    let mut all = [GROUPS[0].1[0]; count(GROUPS.len())];
     let mut group = 0;
     while group < GROUPS.len() {
         let (_, rest) = all.split_at_mut(count(group));
-        rest.split_at_mut(GROUPS[group].len())
+        rest.split_at_mut(GROUPS[group].1.len())
             .0
-            .copy_from_slice(GROUPS[group]);
+            .copy_from_slice(GROUPS[group].1);
         group += 1;
     }
     all
@@ -45,15 +46,20 @@ pub const SETTINGS: &[Setting] = &{
 const fn count(groups: usize) -> usize {
     match groups {
         0 => 0,
-        _ => count(groups - 1) + GROUPS[groups - 1].len(),
+        _ => count(groups - 1) + GROUPS[groups - 1].1.len(),
     }
 }
 
-/// The settings as a table in Markdown, for the documentation.
+/// The settings as tables in Markdown, for the documentation.
 #[must_use]
 pub fn markdown() -> String {
+    let section = |(heading, settings): &(_, &[_])| format!("## {heading}\n\n{}", table(settings));
+    Vec::from_iter(GROUPS.iter().map(section)).join("\n")
+}
+
+fn table(settings: &[Setting]) -> String {
     let mut text = String::from("| Setting | Value | Default | Purpose |\n|---|---|---|---|\n");
-    for setting in SETTINGS {
+    for setting in settings {
         let default = match setting.default {
             Preset::Required => "required".into(),
             Preset::Off => "none".into(),

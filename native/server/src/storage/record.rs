@@ -1,5 +1,6 @@
 //! Keeps the lifecycle's record in the file `identity`, and carries out the outputs that change the
-//! data directory (docs/design-rules.md#identity).
+//! data directory.
+// See docs/design-rules.md#identity.
 
 use std::path::Path;
 use std::{fs, io};

@@ -58,6 +58,7 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
     let nav = html! {
         <nav class="places">
             { places(props, &model, is_real.then_some(home)) }
+            { for manual_link(&model) }
             { for (!is_real && model.course.attempt.is_none()).then(|| html! { <button class="panels" data-testid="more" aria-pressed={model.ui.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button> }) }
         </nav>
     };
@@ -89,6 +90,15 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
             <div class="drawer" hidden={!*is_open} onclick={close}><div>{ nav }{ tools }</div></div>
         </header>
     }
+}
+
+/// Only the published site has a manual.
+fn manual_link(model: &Model) -> Option<Html> {
+    let mut href = dom::element("manual")?.get_attribute("href")?;
+    if model.words.lang == Lang::Ko {
+        href += "introduction.ko.html";
+    }
+    Some(html! { <a {href} data-testid="manual">{ model.words.get("header-manual") }</a> })
 }
 
 /// `real` is the address of the real cluster while that is shown.

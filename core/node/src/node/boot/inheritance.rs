@@ -1,5 +1,5 @@
-//! The start of a new cluster from existing data: a backup, a surviving member, or another system
-//! (docs/design-rules.md#new-histories).
+//! The start of a new cluster from existing data: a backup, a surviving member, or another system.
+// See docs/design-rules.md#new-histories.
 
 use alloc::format;
 use alloc::vec::Vec;

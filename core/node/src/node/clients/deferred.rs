@@ -1,5 +1,5 @@
-//! Long replies, which the driver builds from a frozen state while the node goes on
-//! (docs/design-rules.md#flow-control).
+//! Long replies, which the driver builds from a frozen state while the node goes on.
+// See docs/design-rules.md#flow-control.
 
 use alloc::vec::Vec;
 use core::slice;

@@ -1,5 +1,6 @@
 //! Methods of [`Clients`] for session leases: a session gets no reply or event unless the leader has recently confirmed
-//! that it lives (docs/design-rules.md#session-leases).
+//! that it lives.
+// See docs/design-rules.md#session-leases.
 
 use alloc::vec::Vec;
 use core::mem;

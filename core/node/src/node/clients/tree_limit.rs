@@ -1,5 +1,5 @@
-//! What clients may still do when the tree has reached its share of the memory budget
-//! (docs/design-rules.md#memory-budget).
+//! What clients may still do when the tree has reached its share of the memory budget.
+// See docs/design-rules.md#memory-budget.
 
 use litemap::LiteMap;
 

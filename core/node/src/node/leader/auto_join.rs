@@ -1,5 +1,6 @@
-//! Decides whether a leader may take in an empty server without an operator (docs/design-rules.md#auto-join). The driver
+//! Decides whether a leader may take in an empty server without an operator. The driver
 //! finds and authenticates such servers.
+// See docs/design-rules.md#auto-join.
 
 use alloc::vec::Vec;
 use core::fmt;

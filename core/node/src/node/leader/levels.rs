@@ -1,5 +1,6 @@
-//! Raises the cluster's feature level (docs/design-rules.md#feature-levels). The leader asks every member afresh, because
+//! Raises the cluster's feature level. The leader asks every member afresh, because
 //! any of them may have been downgraded since it last said what it supports.
+// See docs/design-rules.md#feature-levels.
 
 use alloc::format;
 use alloc::string::{String, ToString};

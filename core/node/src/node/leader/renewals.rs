@@ -1,4 +1,5 @@
-//! The leader's side of session leases (docs/design-rules.md#session-leases).
+//! The leader's side of session leases.
+// See docs/design-rules.md#session-leases.
 
 use alloc::vec::Vec;
 

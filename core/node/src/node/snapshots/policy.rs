@@ -1,5 +1,5 @@
-//! When a snapshot is taken, how fast it is saved, and how much of the log stays
-//! (docs/design-rules.md#snapshots).
+//! When a snapshot is taken, how fast it is saved, and how much of the log stays.
+// See docs/design-rules.md#snapshots.
 
 pub(super) mod early;
 

@@ -1,7 +1,8 @@
-//! The parts of a snapshot on their way to one peer (docs/design-rules.md#catching-up).
+//! The parts of a snapshot on their way to one peer.
 //!
 //! The peer asks for each part after it has the one before. The sender takes these requests as acknowledgements, and
 //! keeps a window of parts ahead of them.
+// See docs/design-rules.md#catching-up.
 
 use alloc::collections::VecDeque;
 

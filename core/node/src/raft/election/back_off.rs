@@ -1,5 +1,5 @@
-//! Election timeouts and stall limits that back off while disks are slow or entries very long
-//! (docs/design-rules.md#back-off).
+//! Election timeouts and stall limits that back off while disks are slow or entries very long.
+// See docs/design-rules.md#back-off.
 
 use crate::base::time::{Span, Time};
 use crate::config::{Flaw, MAX_REQUEST_BYTES};

@@ -1,4 +1,5 @@
-//! Members whose clocks are known to be wrong lead only if no other member can (docs/design-rules.md#clocks).
+//! Members whose clocks are known to be wrong lead only if no other member can.
+// See docs/design-rules.md#clocks.
 
 use alloc::vec::Vec;
 

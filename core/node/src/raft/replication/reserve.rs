@@ -1,6 +1,7 @@
-//! Followers in reserve (docs/design-rules.md#reserve): those that a busy leader needs for no quorum get entries once these
+//! Followers in reserve: those that a busy leader needs for no quorum get entries once these
 //! are committed, and sync several at a time. This decides only when entries are sent and written, never what is
 //! committed.
+// See docs/design-rules.md#reserve.
 
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};

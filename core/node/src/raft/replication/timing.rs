@@ -1,5 +1,6 @@
 //! How long a leader's commits take with all followers, in a race, and then with some in reserve. This says for how long
-//! the reserve pays (docs/design-rules.md#reserve).
+//! the reserve pays.
+// See docs/design-rules.md#reserve.
 
 use crate::base::id::Index;
 use crate::base::time::{Span, Time};

@@ -1,4 +1,5 @@
-//! Sessions that came from ZooKeeper (docs/design-rules.md#imported-sessions).
+//! Sessions that came from ZooKeeper.
+// See docs/design-rules.md#imported-sessions.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -41,7 +41,8 @@ impl Deadlines {
         }
     }
 
-    /// Adds a third to the timeout of every present and future session (docs/design-rules.md#session-leases).
+    /// Adds a third to the timeout of every present and future session.
+    // See docs/design-rules.md#session-leases.
     pub(crate) fn grant_grace(&mut self) {
         if core::mem::replace(&mut self.has_grace, true) {
             return;

@@ -1,4 +1,5 @@
-//! Which ACL a recipe's znodes get (docs/recipes.md#access-control).
+//! Which ACL a recipe's znodes get.
+// See docs/recipes.md#access-control.
 
 use alloc::string::String;
 use alloc::vec::Vec;

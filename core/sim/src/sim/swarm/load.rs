@@ -1,7 +1,8 @@
-//! A healthy cluster under uneven load (docs/design-rules.md#flow-control). Around each node runs the server's own flow
+//! A healthy cluster under uneven load. Around each node runs the server's own flow
 //! control (`port`), links have a bandwidth and finite queues (`link`), and a step takes time by the bytes that it handles.
 //!
 //! To keep a run short, one byte here stands for [`SCALE`] bytes of a server: in limits, values, rates and costs alike.
+// See docs/design-rules.md#flow-control.
 
 mod client;
 mod link;

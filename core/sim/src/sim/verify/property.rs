@@ -2,7 +2,8 @@
 
 use alloc::string::String;
 
-/// A safety or liveness property of a cluster. `docs/invariants.md` describes each.
+/// A safety or liveness property of a cluster.
+// See docs/invariants.md.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Property {

@@ -1,5 +1,6 @@
-//! ClickHouse Keeper's extensions of the protocol (docs/clickhouse.md): their requests, and the replies that differ from
+//! ClickHouse Keeper's extensions of the protocol: their requests, and the replies that differ from
 //! ZooKeeper's. The core executes the operations.
+// See docs/clickhouse.md.
 
 use std::collections::BTreeMap;
 

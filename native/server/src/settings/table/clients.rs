@@ -119,7 +119,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "BYTES",
         default: Preset::Is("1048575"),
         purpose: "Maximum size of a request in bytes, like ZooKeeper's jute.maxbuffer.",
-        caution: "Larger requests are refused. A limit above 8 MiB requires feature level 3 and \
+        caution: "Larger requests are refused. A limit above 8 MiB \
                   applies only to znode data. ZooKeeper clients cannot read a reply larger than \
                   their own jute.maxbuffer.",
         value: Value::Size(&(0..=MAX_REQUEST_BYTES as u64), |server, bytes| {

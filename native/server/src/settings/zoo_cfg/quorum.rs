@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow, bail};
 
 use super::draft::Surroundings;
 use super::steps::tls::{take_store, verifies_member_hosts};
-use super::{jvm, sources};
+use super::{jvm, launchers, sources};
 use crate::security::{Secret, StoreFile};
 
 /// The `ssl.quorum.*` settings of an ensemble with `sslQuorum`.
@@ -43,7 +43,8 @@ impl QuorumTls {
         let Some(cause) = draft.take_on("sslQuorum") else {
             return Ok(None);
         };
-        jvm::add_properties(&mut draft, path)?;
+        let flags = launchers::flags(&mut draft, path)?;
+        jvm::add_properties(&mut draft, &flags);
         let mut store = |name: &str| {
             let key = format!("ssl.quorum.{name}");
             let store = take_store(&mut draft, &cause, &key, "");
