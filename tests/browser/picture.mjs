@@ -44,7 +44,9 @@ async function figures(suffix, locale) {
   for (const [, file, name, step] of text.matchAll(/\((images\/(\w+)[\w.]+)\)\]\(.*#\/learn\/(.*)\)/g)) {
     const url = `${home}#/embed/${step}/text?after=${SCREENS[name]}`;
     const shown = (page) => page.getByTestId("lesson-text").waitFor();
-    await take(`docs/${file}`, url, shown, { width: 860, height: 600, locale, part: ".stage-frame" });
+    // That lesson shares its height with the logs.
+    const height = name === "majorities" ? 780 : 600;
+    await take(`docs/${file}`, url, shown, { width: 860, height, locale, part: ".stage-frame" });
   }
 }
 

@@ -72,7 +72,7 @@ fn name(path: &str) -> &str {
 fn relinked(page: &str, pages: &[String], source: &Path) -> Result<String> {
     let text = fs::read_to_string(crate::root().join(page))?;
     let mut attachments = Vec::new();
-    let text = Regex::new(r"\]\(([\w./-]+\.\w+)([#)])")?.replace_all(&text, |link: &Captures| {
+    let text = Regex::new(r"\]\(([\w./-]+)([#)])")?.replace_all(&text, |link: &Captures| {
         let path = match link[1].strip_prefix("../") {
             Some(path) => path.to_owned(),
             None if page.starts_with("docs/") => format!("docs/{}", &link[1]),
