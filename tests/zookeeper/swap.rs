@@ -327,13 +327,32 @@ fn saved_settings_are_pinned_and_their_data_is_judged_again() {
         true,
         "unless --request-bytes is at least",
     );
-    let save = [&cfg, "--check", "--sasl-user=ann:hush", "--save", &file];
+    let save = [
+        &cfg,
+        "--check",
+        "--sasl-user=ann:hush",
+        "--request-bytes=4096",
+        "--save",
+        &file,
+    ];
     serve(&save, true, "not verified");
-    serve(&save, false, "cannot save");
-    assert!(!fs::read_to_string(&file).unwrap().contains("hush"));
+    serve(&save, false, "which already exists");
+    let saved = fs::read_to_string(&file).unwrap();
+    assert!(saved.contains("# not verified") && !saved.contains("hush"));
+    for (end, _) in saved.trim_end().match_indices('\n') {
+        fs::write(&file, &saved[..end]).unwrap();
+        serve(&["--config", &file, "--check"], false, "--data");
+    }
+    fs::write(&file, saved).unwrap();
 
     serve(
-        &["--config", &file, "--check", "--id=1"],
+        &[
+            "--config",
+            &file,
+            "--check",
+            "--id=1",
+            "--request-bytes=4KiB",
+        ],
         true,
         "will import",
     );

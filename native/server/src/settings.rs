@@ -69,7 +69,7 @@ impl Settings {
             self.0
                 .get(it.name)
                 .zip(file.0.get(it.name))
-                .is_some_and(|(a, b)| a != b)
+                .is_some_and(|(a, b)| !it.is_same(a, b))
         });
         let conflicts =
             Vec::from_iter(conflicts.map(|it| format!("--{} or {}", it.name, it.variable())));

@@ -18,7 +18,7 @@ use crate::storage::identity::Identity;
 const SYSTEM_ZNODES: u64 = 4;
 
 const LONGER_SESSIONS: &str = "a dead client's session and ephemeral znodes last a third longer \
-    than its timeout; if that matters, as for BookKeeper, set --session-max-ms to 70 % of it";
+    than its timeout; if that matters, as for BookKeeper, set session-max-ms to 70 % of it";
 
 #[derive(Default)]
 pub(super) struct Preview {

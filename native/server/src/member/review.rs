@@ -87,7 +87,7 @@ impl Review {
         }
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
-            settings.clone().save(&predecessor, path)?;
+            settings.clone().save(&predecessor, &lines, path)?;
             lines.push(format!(
                 "saved: start with `otterkeeper serve --config {}`",
                 path.display()
@@ -139,8 +139,8 @@ fn evidence(running: &Running, confirmed: Option<Served>) -> String {
     match confirmed {
         Some(it) => format!("the running ZooKeeper agrees: {} ({process})", describe(it)),
         None => format!(
-            "ZooKeeper's flags and ports were compared ({process}), but no answer to `srvr` \
-             confirms that these are its files"
+            "ZooKeeper's flags and ports were compared ({process}), but it does not answer \
+             `srvr`, so these may not be its files"
         ),
     }
 }
@@ -153,7 +153,7 @@ fn unverified(why: &str, confirmed: Option<Served>) -> [String; 2] {
         ),
         match confirmed {
             Some(it) => format!("the files match the running ZooKeeper's {}", describe(it)),
-            None => "no answer to `srvr` confirms that these are its files".into(),
+            None => "ZooKeeper does not answer `srvr`, so these may not be its files".into(),
         },
     ]
 }

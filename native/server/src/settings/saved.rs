@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{Context, ensure};
 
-use super::setting::Value;
+use super::setting::{Preset, Value};
 use super::{Predecessor, SETTINGS, Settings};
 use crate::os::atomic_file::AtomicFile;
 
@@ -13,7 +13,13 @@ const HEADER: &str = "# Saved by `otterkeeper serve --check`. Check it again aft
 
 impl Settings {
     /// Saves these settings, and each literal secret in a file beside them. Nothing is overwritten.
-    pub(crate) fn save(mut self, predecessor: &Predecessor, path: &Path) -> anyhow::Result<()> {
+    /// The file begins with the `evidence`, which says what the check could and could not verify.
+    pub(crate) fn save(
+        mut self,
+        predecessor: &Predecessor,
+        evidence: &[String],
+        path: &Path,
+    ) -> anyhow::Result<()> {
         // Consent is for one start only.
         self.0.remove("allow-incomplete");
         self.0.remove("forget-old-copy");
@@ -50,13 +56,25 @@ impl Settings {
                 }
             }
         }
-        files.push((
-            path.to_owned(),
-            format!("{HEADER}{}", self.render(|_| true)),
-        ));
+        let mut text = HEADER.to_owned();
+        text.extend(
+            evidence
+                .iter()
+                .flat_map(|it| it.lines())
+                .map(|line| format!("# {line}\n")),
+        );
+        // The required settings come last, so a truncated copy cannot start without its protection.
+        text += &self.render(|it| !matches!(it.default, Preset::Required));
+        text += &self.render(|it| matches!(it.default, Preset::Required));
+        files.push((path.to_owned(), text));
         // No file appears unless all can be written, and the settings come last.
         let mut written = Vec::new();
         for (path, text) in files {
+            ensure!(
+                !path.exists(),
+                "cannot save {}, which already exists: delete it, or pass another name to --save",
+                path.display()
+            );
             let mut file = AtomicFile::create(&path)
                 .with_context(|| format!("cannot save {}", path.display()))?;
             file.file.write_all(text.as_bytes())?;

@@ -60,6 +60,13 @@ pub(super) enum Value {
 }
 
 impl Setting {
+    /// Whether two sources give the same value, even if they write a size in different units.
+    pub(super) fn is_same(&self, a: &[String], b: &[String]) -> bool {
+        let bytes = |values: &[String]| parse_size::parse_size(values.concat()).ok();
+        let is_size = matches!(self.value, Value::Size(..));
+        a == b || (is_size && bytes(a).is_some() && bytes(a) == bytes(b))
+    }
+
     /// Name of the environment variable: `OTTERKEEPER_HEARTBEAT_MS` for `heartbeat-ms`.
     #[must_use]
     pub fn variable(&self) -> String {

@@ -24,7 +24,8 @@ pub(crate) fn explain(error: Error, path: &str) -> String {
         }
         Error::MarshallingError => "see `otterkeeper serve --request-bytes`",
         Error::SessionClosedRequireSaslAuth => {
-            "the servers run with --enforce-auth, so pass credentials with --auth"
+            "the servers run with --enforce-auth, so pass credentials with --auth; if they \
+             accept only SASL, use a ZooKeeper client"
         }
         _ => return text,
     };
