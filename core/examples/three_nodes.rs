@@ -83,6 +83,7 @@ impl Cluster {
                     NodeOutput::Send { to, message } => {
                         self.inboxes[to.0 as usize - 1].push(NodeInput::Peer { from, message });
                     }
+                    // No fault is injected, so every request of this example succeeds.
                     NodeOutput::Reply { reply, .. } => response = Some(reply.result.unwrap()),
                     NodeOutput::Note(_) => {}
                     // A longer run also needs snapshots, watch events and hang-ups.

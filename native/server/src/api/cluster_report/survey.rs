@@ -150,13 +150,13 @@ impl Survey {
             asked.ask(&self.peers, member);
         }
         join_all(self.asked.values_mut().map(Asked::hear)).await;
-        let members = members.iter().map(|member| match member.id == own {
-            true => shown(
-                member,
-                report::of_member(&self.peers, self.summarize),
-                Some(Duration::ZERO),
-            ),
-            false => self.of_other(member),
+        let members = members.iter().map(|member| {
+            if member.id == own {
+                let report = report::of_member(&self.peers, self.summarize);
+                shown(member, report, Some(Duration::ZERO))
+            } else {
+                self.of_other(member)
+            }
         });
         let members: Vec<ClusterMember> = members.collect();
         let state = if self.peers.is_removed() {
