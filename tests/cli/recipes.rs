@@ -71,6 +71,22 @@ fn until_said(args: &[&str], part: &str) {
 }
 
 #[test]
+fn only_a_temporary_lock_leaves_no_path() {
+    let cluster = Cluster::start_with(1, &["--container-check-ms=100"]);
+    let run = |args: &[&str]| run(&cluster.member(0).http, 1, args);
+    assert_eq!(run(&["lock", "backup", "--", "true"]).0, Some(0));
+    assert_eq!(
+        run(&["lock", "order-17", "--temporary", "--", "true"]).0,
+        Some(0)
+    );
+    wait_until(
+        "only the plain lock's path remains",
+        || run(&["ls", "/locks"]).1,
+        |names| names.contains("backup") && !names.contains("order-17"),
+    );
+}
+
+#[test]
 fn locks_queues_and_groups() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;

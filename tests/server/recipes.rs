@@ -1,4 +1,4 @@
-//! The Rust client's queues, locks, elections and settings, at a real server.
+//! The Rust client's queues, locks, elections and settings, against real servers with TLS.
 
 use core::time::Duration;
 
@@ -15,11 +15,15 @@ use super::guards::{run, wait_for_children};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
+fn options(cluster: &Cluster) -> ConnectOptions {
+    ConnectOptions::new(cluster.servers().split(','))
+        .tls(cluster.credentials().tls())
+        .session_timeout(LIMIT)
+        .connect_timeout(LIMIT)
+}
+
 async fn connect(cluster: &Cluster) -> Client {
-    let options = ConnectOptions::new(cluster.servers().split(',')).session_timeout(LIMIT);
-    Client::connect(options.connect_timeout(LIMIT))
-        .await
-        .unwrap()
+    Client::connect(options(cluster)).await.unwrap()
 }
 
 async fn fill(client: &Client, jobs: usize) -> Vec<String> {
@@ -37,7 +41,7 @@ async fn wait_for_watches(cluster: &Cluster, count: u64) {
 
 #[test]
 fn fifty_workers_need_at_most_two_log_entries_per_job_and_leave_no_watch() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     run(async {
         let client = connect(&cluster).await;
         // More than the client's limit on plain calls.
@@ -61,7 +65,7 @@ fn fifty_workers_need_at_most_two_log_entries_per_job_and_leave_no_watch() {
 
 #[test]
 fn jobs_that_are_taken_together_have_tokens_of_their_own() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     run(async {
         let client = connect(&cluster).await;
         fill(&client, 100).await;
@@ -72,7 +76,7 @@ fn jobs_that_are_taken_together_have_tokens_of_their_own() {
 
 #[test]
 fn a_job_is_set_aside_and_the_programs_own_watch_stays() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     run(async {
         let client = connect(&cluster).await;
         client
@@ -98,7 +102,7 @@ fn a_job_is_set_aside_and_the_programs_own_watch_stays() {
 
 #[test]
 fn graceful_restarts_and_a_killed_leader_neither_lose_nor_repeat_a_job() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_secure(3, "");
     let work = async |client: Client| {
         let mut ran = Vec::new();
         while let Ok(job) = client.take("/q", "").await {
@@ -111,7 +115,7 @@ fn graceful_restarts_and_a_killed_leader_neither_lose_nor_repeat_a_job() {
     run(async {
         let observer = connect(&cluster).await;
         let (names, mut ran) = (fill(&observer, 300).await, Vec::new());
-        let mut leader = Some(cluster.leader().unwrap());
+        let mut leader = Some(cluster.wait_for_leader());
         while !observer
             .get_children("/q/entries")
             .await
@@ -139,7 +143,7 @@ fn graceful_restarts_and_a_killed_leader_neither_lose_nor_repeat_a_job() {
 
 #[test]
 fn contended_locks_leave_no_watches() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     run(async {
         let clients = [connect(&cluster).await, connect(&cluster).await];
         join_all(clients.iter().map(async |client| {
@@ -160,7 +164,7 @@ fn contended_locks_leave_no_watches() {
 
 #[test]
 fn a_leader_is_observed_and_writes_only_while_it_leads() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     run(async {
         let client = connect(&cluster).await;
         let mut election = client.watch_leader("/e");
@@ -186,7 +190,7 @@ fn a_leader_is_observed_and_writes_only_while_it_leads() {
 
 #[test]
 fn settings_follow_direct_edits_and_spare_other_data() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     run(async {
         let client = connect(&cluster).await;
         client
@@ -213,9 +217,9 @@ fn settings_follow_direct_edits_and_spare_other_data() {
 
 #[test]
 fn waiting_calls_learn_that_the_cluster_has_lost_its_data() {
-    let mut cluster = Cluster::start(1);
+    let mut cluster = Cluster::start_secure(1, "");
     run(async {
-        let options = ConnectOptions::new([cluster.servers()]).request_timeout(LIMIT);
+        let options = options(&cluster).request_timeout(LIMIT);
         let options = options.session_timeout(Duration::from_secs(4));
         let client = Client::connect(options).await.unwrap();
         fill(&client, 50).await;
