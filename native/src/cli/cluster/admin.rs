@@ -159,7 +159,8 @@ fn table(answers: &Answers) -> Table {
                     NoStatus::Down(_) => "down",
                     NoStatus::Refused(_) => "no access",
                 };
-                table.add_row(["?", server, state]);
+                let id = survey::id_at(answers, server).map(|id| id.to_string());
+                table.add_row([id.as_deref().unwrap_or("?"), server, state]);
                 continue;
             }
         };
@@ -352,6 +353,17 @@ mod tests {
         check(&[leader(pair, json!([])), Value::Null], unreachable);
         let listed = json!([{ "id": 2, "http": "h:2" }]);
         check(&[leader(alone, listed), Value::Null], unreachable);
+    }
+
+    #[test]
+    fn a_member_that_is_down_has_the_id_that_the_others_agree_on() {
+        let lists = |id| json!({ "other_members": [{ "id": id, "http": "h:3" }] });
+        for (second, expected) in [(7, "7"), (8, "?")] {
+            let answers = survey::answers_of(&[lists(7), lists(second), Value::Null]);
+            let table = table(&answers).to_string();
+            let words = Vec::from_iter(table.split_whitespace());
+            assert!(words.ends_with(&[expected, "h:3", "down"]), "{table}");
+        }
     }
 
     #[test]

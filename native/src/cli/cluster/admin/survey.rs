@@ -153,6 +153,14 @@ pub(super) fn down(answers: &Answers) -> Vec<&str> {
         .collect()
 }
 
+/// The ID that other members list for this address, unless they disagree.
+pub(super) fn id_at(answers: &Answers, server: &str) -> Option<u64> {
+    let members = statuses(answers).flat_map(|(_, status)| &status.other_members);
+    let mut ids = members.filter(|it| it.http == server).map(|it| it.id);
+    let id = ids.next()?;
+    ids.all(|other| other == id).then_some(id)
+}
+
 /// The addresses in `--server` that are down and belong to no member, as after a removal. A member
 /// can have several addresses, so that is certain only if every member has answered.
 pub(crate) fn stale_addresses(answers: &Answers) -> Vec<&str> {
