@@ -46,7 +46,9 @@ simulated("bad input is refused, and the client goes on", async (client) => {
   await assert.rejects(client.updateConfig("/c", new Map()), TypeError);
   await assert.rejects(client.lock("/l", assert.fail, { shared: "false" }), TypeError);
   await assert.rejects(client.clock.sleep(NaN), RangeError);
-  await assert.rejects(client.enqueue("/q", new Uint8Array(5e6)), { code: "MARSHALLING_ERROR" });
+  const tooLarge = { code: "MARSHALLING_ERROR", message: /`requestBytes` option allows 2097152/ };
+  await assert.rejects(client.enqueue("/q", new Uint8Array(5e6)), tooLarge);
+  await assert.rejects(client.create("/large", new Uint8Array(5e6)), tooLarge);
   await assert.rejects(client.create("/a", "", { signal: AbortSignal.abort() }), {
     name: "AbortError",
   });

@@ -21,7 +21,7 @@ use serde_wasm_bindgen::{Serializer, from_value};
 use wasm_bindgen::prelude::*;
 
 use crate::recipes::AnyRecipe;
-use crate::report::{Report, Update};
+use crate::report::{Failure, Report, Update};
 
 /// Who waits for the outcome of a call.
 enum Caller {
@@ -44,8 +44,8 @@ pub struct Engine {
     last_call: u64,
     callers: BTreeMap<u64, Caller>,
     recipes: LiteMap<u64, Box<Runner<AnyRecipe>>>,
-    /// Why the ACL of a parent could not be copied, by recipe, until its next success.
-    hidden_acls: LiteMap<u64, String>,
+    /// Why this client refused a recipe's request, until that recipe's next success.
+    causes: LiteMap<u64, String>,
     outputs: VecDeque<Output>,
     reports: Vec<Report>,
 }
@@ -87,7 +87,7 @@ impl Engine {
             last_call: 0,
             callers: BTreeMap::new(),
             recipes: LiteMap::new(),
-            hidden_acls: LiteMap::new(),
+            causes: LiteMap::new(),
             outputs: VecDeque::new(),
             reports: Vec::new(),
         })
@@ -238,18 +238,38 @@ impl Engine {
     fn ask(&mut self, caller: Caller, request: Request) {
         self.last_call += 1;
         let id = self.last_call;
-        self.callers.insert(id, caller);
         let ops = request.ops().unwrap_or_default().iter();
+        let bytes = ops.map(|op| op.path().len() + op.data_len()).sum();
         // A server hangs up on a very long request, and the client would resend it forever.
-        if ops.map(|op| op.path().len() + op.data_len()).sum::<usize>() > self.request_bytes {
-            let outcome = Outcome::Answered(Reply {
-                zxid: self.client.last_zxid(),
-                result: Err(Error::MarshallingError),
-            });
-            self.outputs
-                .push_back(Output::Event(Event::Done { id, outcome }));
-        } else {
-            self.input(Input::Call { id, request });
+        if bytes > self.request_bytes {
+            return self.refuse_too_large(id, caller, bytes);
+        }
+        self.callers.insert(id, caller);
+        self.input(Input::Call { id, request });
+    }
+
+    fn refuse_too_large(&mut self, id: u64, caller: Caller, bytes: usize) {
+        let why = format!(
+            "the request has {bytes} bytes, but the `requestBytes` option allows {}",
+            self.request_bytes
+        );
+        match caller {
+            Caller::Script(id) => {
+                let mut error = Failure::from(Error::MarshallingError);
+                error.message = why;
+                self.reports.push(Report::Failed { id, error });
+            }
+            Caller::Recipe(recipe, _) => {
+                self.causes.insert(recipe, why);
+                self.callers.insert(id, caller);
+                let outcome = Outcome::Answered(Reply {
+                    zxid: self.client.last_zxid(),
+                    result: Err(Error::MarshallingError),
+                });
+                self.outputs
+                    .push_back(Output::Event(Event::Done { id, outcome }));
+            }
+            Caller::Nobody => {}
         }
     }
 
@@ -258,7 +278,7 @@ impl Engine {
             Caller::Script(id) => return Some(Report::of_call(id, outcome)),
             Caller::Recipe(recipe, id) => {
                 if matches!(&outcome, Outcome::Answered(reply) if reply.result.is_ok()) {
-                    self.hidden_acls.remove(&recipe);
+                    self.causes.remove(&recipe);
                 }
                 self.drive(recipe, |runner, out| {
                     runner.handle(&Event::Done { id, outcome }, out)
@@ -324,7 +344,7 @@ impl Engine {
                 "permission denied to read the whole ACL of {parent}, which new znodes would get: \
                  check the credentials, or choose an ACL with the `acl` option"
             );
-            self.hidden_acls.insert(id, why);
+            self.causes.insert(id, why);
         }
         for (call, request) in out.requests {
             self.ask(Caller::Recipe(id, call), request);
@@ -335,7 +355,7 @@ impl Engine {
                 update => (id, update),
             };
             let ends_worker = receiver != id && !matches!(update, Update::Held { .. });
-            let cause = self.hidden_acls.remove(&id).or(refusal.map(String::from));
+            let cause = self.causes.remove(&id).or(refusal.map(String::from));
             match (&mut update, cause) {
                 (Update::Failed { error }, Some(why)) => error.message = why,
                 (Update::Held { name, .. }, _) if let Some(path) = &znode => name.clone_from(path),
