@@ -2,7 +2,7 @@
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
-use otterkeeper_tests::process::{Cluster, metric, wait_until};
+use otterkeeper_tests::process::{Cluster, metric, wait_for_success, wait_until};
 
 use crate::server::lifecycle::{doctor, get};
 
@@ -87,6 +87,29 @@ async fn locks_work_beside_a_runaway_of_ephemerals() {
     assert!((16 << 20..17 << 20).contains(&tree), "{tree}");
     let client = connect(&cluster).await;
     let _lock = client.lock("/locks/new", "holder").await.unwrap();
+}
+
+#[test]
+fn the_budget_of_each_added_voter_limits_all_members() {
+    let mut cluster = Cluster::start(1);
+    for (budget, limit) in [(256, 48 << 20), (192, 32 << 20), (128, 16 << 20)] {
+        cluster.set_flags(vec![format!("--memory-bytes={budget}MiB")]);
+        let added = cluster.join();
+        let member = cluster.member(added);
+        let (id, url) = (member.id.to_string(), format!("ws://{}", member.http));
+        wait_for_success(&[
+            "cluster",
+            "add",
+            &id,
+            &url,
+            "--server",
+            &cluster.member(0).http,
+        ]);
+        for number in 0..cluster.count() {
+            let known = || metric(&cluster.member(number).http, "tree_limit_bytes");
+            wait_until("the limit is known", known, |it| *it == Some(limit));
+        }
+    }
 }
 
 #[test]

@@ -128,6 +128,7 @@ async fn serve(
         zookeeper,
     } = ports;
     peers.listens_at(http.local_addr()?);
+    peers.set_budget(Budget::new(server.memory_bytes));
     let site = Rc::new(Site {
         peers: peers.clone(),
         host_names: server.host_names.clone(),
@@ -232,13 +233,8 @@ async fn start_node(
     let mut config = server.node.clone();
     config.replica = peers.identity().replica.number();
     config.members = peers.life(|life, _| life.founding_members());
-    let is_new = peers.life(|life, _| life.record().history().is_some_and(|it| it.limits_memory));
-    let (budget, mut flight_bytes) = (
-        Budget::new(server.memory_bytes, is_new),
-        server.flight_bytes,
-    );
-    budget.fit(&mut config, &mut flight_bytes);
-    peers.set_budget(budget);
+    let mut flight_bytes = server.flight_bytes;
+    peers.budget().fit(&mut config, &mut flight_bytes);
     let mut clock = Clock::start();
     if config.lease_reads {
         clock.keep_within(config.clock_drift_per_mille);

@@ -133,8 +133,8 @@ struct Peer {
     clock: Cell<Option<i64>>,
     /// Whether the peer's disk is nearly full, as it says.
     lacks_room: Cell<bool>,
-    /// The largest tree that the peer's memory budget allows, from its last handshake.
-    tree_limit: Cell<Option<u64>>,
+    /// The peer's memory budget, from its last handshake.
+    budget: Cell<Budget>,
     /// Its last report of bad data, and when that came.
     suspicion: Cell<Option<(Suspicion, Instant)>>,
     /// Seconds without both connections.
@@ -401,7 +401,7 @@ impl Peer {
             process: RefCell::default(),
             clock: Cell::default(),
             lacks_room: Cell::default(),
-            tree_limit: Cell::default(),
+            budget: Cell::default(),
             suspicion: Cell::default(),
             silent: Cell::default(),
             is_reported: Cell::default(),

@@ -2,6 +2,7 @@
 // See docs/design-rules.md#memory-budget.
 
 use otterkeeper_node::config::NodeConfig;
+use serde::{Deserialize, Serialize};
 
 use crate::os;
 
@@ -9,7 +10,7 @@ use crate::os;
 const BASE_BYTES: u64 = 64 << 20;
 pub(crate) const LEAST_BYTES: u64 = 128 << 20;
 
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct Budget {
     /// Absent if the operator has turned the budget off.
     pub(crate) bytes: Option<u64>,
@@ -18,15 +19,18 @@ pub(crate) struct Budget {
 }
 
 impl Budget {
-    /// The budget for this value of `memory-bytes`. A cluster that may have outgrown the default
-    /// before there was one must not suddenly refuse writes.
-    pub(crate) fn new(setting: Option<u64>, is_new_cluster: bool) -> Self {
+    /// The budget for this value of `memory-bytes`.
+    pub(crate) fn new(setting: Option<u64>) -> Self {
         Self {
             bytes: setting
                 .or_else(os::memory::available)
                 .filter(|bytes| *bytes > 0),
-            is_enforced: setting.is_some() || is_new_cluster,
+            is_enforced: setting.is_some(),
         }
+    }
+
+    pub(crate) const fn is_off(&self) -> bool {
+        self.bytes.is_none()
     }
 
     /// What the tree, its frozen copies, the log and the buffers may each use.

@@ -328,7 +328,7 @@ impl Peers {
         lane.up.set(true);
         *peer.replica.borrow_mut() = Some(hello.replica);
         peer.said.replace(Said::of(hello));
-        peer.tree_limit.set(hello.tree_limit);
+        peer.budget.set(hello.budget);
         peer.process.replace(hello.process.clone());
         peer.questions.are_answered.set(hello.answers);
         let is_control = matches!(hello.lane, LaneKind::Control);

@@ -16,20 +16,33 @@ use crate::os::Usage;
 const CHECK_EVERY: Duration = Duration::from_millis(250);
 
 impl Peers {
+    /// Call this before the first handshake, which is where peers learn the budget.
     pub(crate) fn set_budget(&self, budget: Budget) {
         self.0.budget.set(budget);
     }
 
+    pub(crate) fn budget(&self) -> Budget {
+        self.effective(self.0.budget.get())
+    }
+
+    /// Enforces a default budget too, unless the cluster is old enough to have outgrown it. A peer
+    /// cannot decide that in its handshake, because it may not have joined the cluster yet.
+    pub(super) fn effective(&self, mut budget: Budget) -> Budget {
+        let life = self.0.life.borrow();
+        budget.is_enforced |= life.record().history().is_some_and(|it| it.limits_memory);
+        budget
+    }
+
     fn enforced_limit(&self, view: View<'_>) -> Option<u64> {
-        let others = view
-            .voters()
-            .iter()
-            .filter_map(|id| self.peer(*id)?.tree_limit.get());
-        others.chain(self.0.budget.get().enforced_share()).min()
+        let others = view.voters().iter().filter_map(|id| {
+            self.effective(self.peer(*id)?.budget.get())
+                .enforced_share()
+        });
+        others.chain(self.budget().enforced_share()).min()
     }
 
     pub(crate) fn memory(&self, view: View<'_>) -> Memory {
-        let (budget, enforced) = (self.0.budget.get(), self.enforced_limit(view));
+        let (budget, enforced) = (self.budget(), self.enforced_limit(view));
         Memory {
             budget_bytes: budget.bytes,
             tree_bytes: counted_bytes(view),
@@ -65,7 +78,7 @@ impl Peers {
 
     /// Keeps the node's limits up to date, and logs when the tree approaches its own.
     pub(crate) async fn watch_memory(self, hub: NodeHandle) {
-        let (budget, mut told) = (self.0.budget.get(), None);
+        let (budget, mut told) = (self.budget(), None);
         loop {
             let limit = hub.with_view(|view| self.enforced_limit(view));
             if limit != told {

@@ -99,6 +99,30 @@ fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
     });
 }
 
+#[test]
+fn a_default_budget_counts_although_its_member_was_empty_at_the_handshake() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (mut bound, members) = listeners(2).await;
+        let one = member(&scratch.path().join("1"), 1, bound.remove(0), &members);
+        let two = member(&scratch.path().join("2"), 2, bound.remove(0), &members);
+        two.set_budget(Budget {
+            bytes: Some(128 << 20),
+            is_enforced: false,
+        });
+        assert_eq!(two.budget().enforced_share(), None);
+        let linked = async {
+            one.formed().await.unwrap();
+            while one.reached() == 0 {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(Duration::from_secs(30), linked).await.unwrap();
+        let budget = one.peer(NodeId(2)).unwrap().budget.get();
+        assert_eq!(one.effective(budget).enforced_share(), Some(16 << 20));
+    });
+}
+
 /// The configuration takes over an address only if the member answers there, and keeps one at which it does.
 #[test]
 fn a_moved_member_is_found_where_it_answers() {

@@ -26,7 +26,7 @@ impl Peers {
             lane,
             has_new_clients: self.0.said.borrow().has_new_clients,
             answers: true,
-            tree_limit: self.0.budget.get().enforced_share(),
+            budget: self.0.budget.get(),
             proof,
             greeting,
         }

@@ -11,6 +11,7 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
 use super::lane::LaneKind;
+use crate::driver::budget::Budget;
 
 /// Version of the handshake and of the messages after it.
 pub(in crate::peer) const VERSION: u32 = 1;
@@ -56,9 +57,9 @@ pub(in crate::peer) struct Hello {
     /// Whether the sender answers questions.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub(in crate::peer) answers: bool,
-    /// The largest tree that the sender's memory budget allows, if it enforces one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(in crate::peer) tree_limit: Option<u64>,
+    /// The sender's memory budget, as configured.
+    #[serde(default, skip_serializing_if = "Budget::is_off")]
+    pub(in crate::peer) budget: Budget,
     /// What proves that the sender knows the secret of the members.
     #[serde(flatten)]
     pub(in crate::peer) proof: SecretProof,
