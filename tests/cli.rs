@@ -1,6 +1,7 @@
 //! The command line and the shell, against real servers.
-mod bench;
 
+mod bench;
+mod deposed_leader;
 mod dev;
 mod doctor;
 mod exports;

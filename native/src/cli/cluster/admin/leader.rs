@@ -31,6 +31,7 @@ pub(super) struct Leader<'a> {
     server: String,
     pub(super) id: Option<u64>,
     cluster: Option<String>,
+    pub(super) level: Option<u32>,
     pub(super) newest_level: Option<u32>,
     /// All servers that were found with it.
     known: Vec<String>,
@@ -79,6 +80,7 @@ impl<'a> Leader<'a> {
             server,
             id: status.summary.id,
             cluster: status.summary.cluster.clone(),
+            level: status.summary.feature_level,
             newest_level: status.summary.newest_feature_level,
             known: reachable(answers).map(|(at, _)| at.clone()).collect(),
             waits_for: status.waits_for.clone(),

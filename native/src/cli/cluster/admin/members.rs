@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::process::ExitCode;
 
 use otterkeeper_api::members::Applicant;
+use otterkeeper_api::names::MemberRole;
 use otterkeeper_api::status::Warning;
 use tokio::time::{Instant, sleep};
 
@@ -135,8 +136,12 @@ impl Add {
     ) -> Result<String, Failed> {
         let (learner, force) = (self.learner || learner, self.force.force);
         let path = format!("/api/members/{id}?url={url}&learner={learner}&force={force}");
-        pending::change(leader, id, "POST", &path).await?;
-        let role = if learner { "learner" } else { "voter" };
+        let role = if learner {
+            MemberRole::Learner
+        } else {
+            MemberRole::Voter
+        };
+        pending::change(leader, id, Some(role), &path).await?;
         Ok(format!("member {id} is a {role}"))
     }
 
@@ -242,7 +247,7 @@ pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> 
                 pending::change(
                     leader,
                     *id,
-                    "POST",
+                    Some(MemberRole::Voter),
                     &format!("/api/v1/members/{id}/replace"),
                 )
                 .await?
@@ -277,7 +282,7 @@ pub(super) fn promote(
         pending::change(
             leader,
             id,
-            "POST",
+            Some(MemberRole::Voter),
             &format!("/api/members/{id}?force={}", force.force),
         )
         .await?;
@@ -296,7 +301,7 @@ pub(super) fn remove(
         pending::change(
             leader,
             id,
-            "DELETE",
+            None,
             &format!("/api/members/{id}?force={}", force.force),
         )
         .await?;

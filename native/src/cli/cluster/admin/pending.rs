@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use indicatif::{HumanBytes, HumanDuration};
-use otterkeeper_api::members::{Members, PendingChange, STILL_PENDING, still_pending};
+use otterkeeper_api::members::{Member, Members, PendingChange, STILL_PENDING, still_pending};
 use otterkeeper_api::names::MemberRole;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -16,10 +16,33 @@ const ASK_LIMIT: Duration = Duration::from_secs(2);
 const PRINT_EVERY: Duration = Duration::from_secs(2);
 /// A little more than the minute after which a server stops waiting, so that its reason is shown.
 const NO_PROGRESS: Duration = Duration::from_secs(65);
+/// Below this feature level, a list of members does not show whether a change is complete.
+const PENDING_LEVEL: u32 = 4;
+
+/// A change that was asked for. No role means that the server is not a member.
+#[derive(Clone, Copy)]
+struct Request {
+    leader: Option<u64>,
+    before: Option<MemberRole>,
+    goal: Option<MemberRole>,
+}
+
+impl Request {
+    /// Whether a later leader shows the change as made. The one that was asked may never reply,
+    /// for example if it was removed while it was cut off.
+    fn is_completed_by(self, leader: Option<u64>, role: Option<MemberRole>) -> bool {
+        leader != self.leader && role == self.goal && role != self.before
+    }
+}
+
+fn role_of(members: &[Member], id: u64) -> Option<MemberRole> {
+    members.iter().find(|it| it.id == id).map(|it| it.role)
+}
 
 struct Watch<'a> {
     leader: Leader<'a>,
     id: u64,
+    request: Option<Request>,
     last: Option<PendingChange>,
     moved_at: Instant,
     /// When the last line was printed.
@@ -28,14 +51,24 @@ struct Watch<'a> {
     first: Option<(Instant, u64)>,
 }
 
-/// Sends the request for a change of member `id`, and waits until it is made.
+/// Sends the request that gives member `id` the role `goal`, or removes it, and waits for that.
 pub(super) async fn change(
     leader: &Leader<'_>,
     id: u64,
-    method: &str,
+    goal: Option<MemberRole>,
     path: &str,
 ) -> Result<(), Failed> {
     let mut watch = Watch::new(leader, id);
+    if leader.level >= Some(PENDING_LEVEL)
+        && let Ok(Ok(all)) = timeout(ASK_LIMIT, leader.members()).await
+    {
+        watch.request = Some(Request {
+            leader: leader.id,
+            before: role_of(&all.members, id),
+            goal,
+        });
+    }
+    let method = if goal.is_some() { "POST" } else { "DELETE" };
     let failed = tokio::select! {
         reply = leader.ask_within(Duration::MAX, method, path) => match reply {
             Ok(_) => return Ok(()),
@@ -95,6 +128,7 @@ impl<'a> Watch<'a> {
         Self {
             leader: leader.clone(),
             id,
+            request: None,
             last: None,
             moved_at: now,
             printed_at: now,
@@ -114,8 +148,12 @@ impl<'a> Watch<'a> {
             else {
                 continue;
             };
-            let role = members.iter().find(|it| it.id == id).map(|it| it.role);
+            let role = role_of(&members, id);
+            let is_completed = self
+                .request
+                .is_some_and(|it| it.is_completed_by(self.leader.id, role));
             match (pending.into_iter().find(|it| it.id == id), &self.last) {
+                (None, None) if is_completed => return Ok(()),
                 (None, None) => {}
                 (Some(now), last) if last.as_ref().is_none_or(|it| it.role == now.role) => {
                     self.note(now)
@@ -204,6 +242,22 @@ impl<'a> Watch<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_new_role_under_a_new_leader_completes_a_request() {
+        let (voter, learner) = (Some(MemberRole::Voter), Some(MemberRole::Learner));
+        let request = |before, goal| Request {
+            leader: Some(1),
+            before,
+            goal,
+        };
+        assert!(request(voter, None).is_completed_by(Some(2), None));
+        assert!(!request(voter, None).is_completed_by(Some(1), None));
+        assert!(!request(None, voter).is_completed_by(Some(2), learner));
+        // A replacement looks the same before and after, and so does an unknown member.
+        assert!(!request(voter, voter).is_completed_by(Some(2), voter));
+        assert!(!request(None, None).is_completed_by(Some(2), None));
+    }
 
     #[test]
     fn a_blocked_promotion_names_both_conditions() {
