@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.4
+    app.kubernetes.io/version: 0.1.5
 spec:
   # As many as the cluster can spare, but at least one so that nodes can be drained.
   maxUnavailable: 1
@@ -31,7 +31,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.4
+    app.kubernetes.io/version: 0.1.5
 data:
   REPLICAS: "3"
   TEMPLATE: "9228a2d379561a08e8bf2483dfc0677e47899ff52cb351e48bd820e67faedc53"
@@ -47,7 +47,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.4
+    app.kubernetes.io/version: 0.1.5
 spec:
   selector: { app: otterkeeper }
   ports:
@@ -65,7 +65,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.4
+    app.kubernetes.io/version: 0.1.5
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -84,7 +84,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.4
+    app.kubernetes.io/version: 0.1.5
   annotations:
     otterkeeper/tls: disabled
 spec:
@@ -104,7 +104,7 @@ spec:
         app.kubernetes.io/instance: otterkeeper
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: otterkeeper
-        app.kubernetes.io/version: 0.1.4
+        app.kubernetes.io/version: 0.1.5
     spec:
       affinity:
         podAntiAffinity:
@@ -130,7 +130,7 @@ spec:
           secret: { secretName: "otterkeeper" }
       containers:
         - name: otterkeeper
-          image: "otterkeeper:0.1.4"
+          image: "otterkeeper:0.1.5"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
