@@ -171,3 +171,34 @@ impl Lifecycle {
         Err(sentence)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::time::{Span, Time};
+    use crate::lifecycle::{Input, Intent, Settings, ZooKeeperFiles};
+
+    /// The server may have lost its disk after its cluster grew, and then a member will call.
+    #[test]
+    fn a_lone_server_listens_for_a_cluster_before_it_imports() {
+        let report = Report::Data {
+            position: Position { epoch: 1, zxid: 7 },
+            lacks_log: false,
+            damage: None,
+        };
+        let settings = Settings {
+            listed: [(NodeId(1), "one:1".into())].into(),
+            discovery: Span::from_ms(1_000),
+            zookeeper: Some(ZooKeeperFiles {
+                report: Some(report),
+                ..ZooKeeperFiles::default()
+            }),
+            ..Settings::offline(NodeId(1))
+        };
+        let mut life = Lifecycle::start(settings, Intent::Serve, None, [7; 32], Time(0));
+        for (ms, state) in [(999, State::Empty), (1_000, State::Filling(Origin::Swap))] {
+            life.handle(Time(0) + Span::from_ms(ms), Input::Tick, None);
+            assert_eq!(life.record.state, state, "after {ms} ms");
+        }
+    }
+}

@@ -1,5 +1,7 @@
 //! Windows between members, and limits on what one command or reply may hold.
 
+mod catching_up;
+mod deadlines;
 mod large;
 mod memory;
 mod removals;

@@ -312,3 +312,6 @@ impl Checker {
 fn shadow(shadows: &mut [Shadow], id: NodeId) -> Option<&mut Shadow> {
     shadows.get_mut(place_of(id))
 }
+
+#[cfg(test)]
+mod tests;

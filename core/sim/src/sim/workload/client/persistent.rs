@@ -558,3 +558,6 @@ fn is_followed(path: &str) -> bool {
     let endless = path.starts_with(EXPIRABLES) && path != EXPIRABLES || below_queue(path).is_some();
     is_open_to_all(path) && !endless
 }
+
+#[cfg(test)]
+mod tests;
