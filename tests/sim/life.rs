@@ -6,13 +6,32 @@ use otterkeeper_core::sim::swarm::simulate_life;
 
 use super::swarm::setting;
 
+/// How many lives run by default. From this many on, each of [`EPISODES`] must have come up.
+const LIVES: u64 = 200;
+
+/// The hunts for planted bugs go straight to these episodes, so lives must draw them too.
+const EPISODES: &[&str] = &[
+    "mirrored",
+    "nobody gets through",
+    "a slow disk",
+    "a long copy",
+    "a distant learner",
+    "a leader cut off",
+    "overlapping changes",
+    "retired machines",
+    "a replacement beside a laggard",
+    "an old image",
+    "restored",
+    "a wrong clock",
+];
+
 #[test]
 fn every_life_keeps_one_history() {
     let only = setting("OTTERKEEPER_SEED");
-    let seeds = only.map_or(1..=setting("OTTERKEEPER_LIVES").unwrap_or(200), |seed| {
-        seed..=seed
-    });
+    let lives = setting("OTTERKEEPER_LIVES").unwrap_or(LIVES);
+    let seeds = only.map_or(1..=lives, |seed| seed..=seed);
     let (mut states, mut failures) = (BTreeSet::new(), Vec::new());
+    let mut missing = EPISODES.to_vec();
     for seed in seeds {
         let life = simulate_life(seed, None);
         if only.is_some() {
@@ -22,6 +41,7 @@ fn every_life_keeps_one_history() {
             life.failure.is_some() || life.calls > 0,
             "seed {seed} has no clients"
         );
+        missing.retain(|episode| !life.plan.contains(episode));
         states.extend(life.states);
         failures.extend(
             life.failure
@@ -33,15 +53,10 @@ fn every_life_keeps_one_history() {
         only.is_some() || states.len() == 13,
         "reached only {states:?}"
     );
-}
-
-#[test]
-fn seeds_that_found_faults_pass() {
-    // 333: a swapped server imported its files again. 2696: a distant learner never caught up.
-    // The last two: a slow member chased snapshots that it no longer needed.
-    for seed in [333, 2696, 597_373_876_003_889, 597_373_876_005_825] {
-        assert_eq!(simulate_life(seed, None).failure, None, "seed {seed}");
-    }
+    assert!(
+        only.is_some() || lives < LIVES || missing.is_empty(),
+        "no life had {missing:?}"
+    );
 }
 
 #[test]

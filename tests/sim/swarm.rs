@@ -17,7 +17,7 @@ use otterkeeper_core::sim::swarm::{
 };
 use otterkeeper_core::sim::{HardPaths, SimEvent, SimSettings};
 
-/// How many fresh seeds run by default.
+/// How many seeds run by default.
 const SEEDS: u64 = 300;
 /// While a hard path is missing, more fixed seeds run in batches, up to this seed.
 const MOST_SEEDS: u64 = 1_500;
@@ -27,8 +27,7 @@ const ENOUGH: u64 = 200;
 /// How often progress is printed.
 const SIGN: Duration = Duration::from_secs(10);
 
-/// `OTTERKEEPER_SEED` runs one seed. Otherwise the seeds that once found something run first, then `OTTERKEEPER_SEEDS`
-/// fresh ones from `OTTERKEEPER_FROM`.
+/// `OTTERKEEPER_SEED` runs one seed. Otherwise `OTTERKEEPER_SEEDS` run, from `OTTERKEEPER_FROM`.
 #[test]
 fn seeds() {
     let begun = Instant::now();
@@ -38,7 +37,6 @@ fn seeds() {
         Some(_) => 1,
         None => setting("OTTERKEEPER_SEEDS").unwrap_or(SEEDS),
     };
-    let known: Vec<u64> = only.map_or_else(|| regressions().collect(), |_| Vec::new());
     let mut options = SeedOptions::default();
     options.profile = profile();
     if only.is_some() {
@@ -46,10 +44,6 @@ fn seeds() {
     }
     let mut tally = Tally::default();
     let mut next_sign = begun + SIGN;
-    run_all(known.iter().copied(), &options, |seed, run| {
-        tally.add(seed, run, only.is_some());
-    });
-    let regressions = tally.seeds;
     run_all(from..from + count, &options, |seed, run| {
         tally.add(seed, run, only.is_some());
         if next_sign < Instant::now() {
@@ -69,8 +63,8 @@ fn seeds() {
     }
     let took = begun.elapsed().as_secs_f64();
     println!(
-        "* {regressions} seeds that once found something, then {} from {from} on: {} events, {} virtual s, in {took:.1} s: {:.0} events/s",
-        tally.seeds - regressions,
+        "* {} seeds from {from} on: {} events, {} virtual s, in {took:.1} s: {:.0} events/s",
+        tally.seeds,
         tally.events,
         tally.virtual_ms / 1_000,
         tally.events as f64 / took
@@ -232,12 +226,4 @@ fn print_end(start: Time, last: &[SimEvent]) {
 
 fn reproduce(seed: u64) -> String {
     format!("OTTERKEEPER_SEED={seed} cargo test -p otterkeeper-tests swarm -- --nocapture")
-}
-
-/// Seeds that once found something: a number at the start of each line.
-fn regressions() -> impl Iterator<Item = u64> {
-    include_str!("swarm/seeds.txt")
-        .lines()
-        .filter(|line| !line.starts_with('#'))
-        .filter_map(|line| line.split_whitespace().next()?.parse().ok())
 }

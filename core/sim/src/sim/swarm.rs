@@ -6,6 +6,8 @@
 
 mod ambush;
 mod heal;
+#[doc(hidden)]
+pub mod internal;
 mod life;
 mod load;
 mod ordeal;
@@ -196,13 +198,13 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     gathered.reached.close(&sim);
     let forgotten = sim.forgotten();
     if failure.is_none() && options.profile != Profile::Calm && rng.chance(500) {
-        failure = Ordeal::run(&mut sim, &mut gathered, rng, &mut plan);
+        failure = Ordeal::run(&mut sim, &mut gathered, rng, None, &mut plan);
     }
     let is_usual = options.profile == Profile::Mixed && options.planted.is_none_or(needs_load);
     if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {
         // The events so far are of another cluster.
         gathered.last.clear();
-        failure = load::run(seed, sim.flaw, &mut plan);
+        failure = load::run(seed, sim.flaw, None, &mut plan);
     }
     let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
     if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {

@@ -278,3 +278,27 @@ impl Sim {
             .try_for_each(|client| client.audit(id, view))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::SimSettings;
+
+    #[test]
+    fn a_narrow_window_gets_the_time_that_a_long_log_needs() {
+        let mut settings = SimSettings::new(3);
+        settings.node.inflight_messages = 1;
+        settings.node.append_bytes = 1;
+        settings.workload = Some(Default::default());
+        let mut sim = Sim::launch(settings, 1);
+        sim.intervene(&SimAction::Kill(NodeId(3)));
+        while sim.committed().0 < 900 {
+            assert!(sim.step_event() && sim.events() < 1_000_000);
+        }
+        sim.intervene(&SimAction::Workload { ops_per_second: 0 });
+        let begun = sim.now();
+        assert_eq!(recover(&mut sim), None);
+        let usual = Span(sim.settings().node.election_max().0 * RECOVERY_TIMEOUTS);
+        assert!(sim.now().since(begun) > usual, "the log is too short");
+    }
+}

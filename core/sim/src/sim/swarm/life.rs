@@ -10,6 +10,8 @@ mod operator;
 mod probes;
 mod server;
 mod story;
+#[cfg(test)]
+mod tests;
 mod zookeeper;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -22,6 +24,7 @@ use otterkeeper_node::lifecycle::{Phase, Uid};
 use self::network::Network;
 use self::probes::Writes;
 use self::server::Server;
+pub use self::story::Episode;
 use self::zookeeper::ZooKeeper;
 use super::{Failure, Flow, Over};
 use crate::base::id::NodeId;
@@ -95,39 +98,50 @@ struct World {
 /// Runs the life of a cluster that this seed draws. A quarter of the swarm's seeds include it.
 #[must_use]
 pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
-    let mut rng = Rng::stream(seed, 20);
-    let auto_join = rng.chance(300);
-    let mut world = World {
-        now: START,
-        flaw,
-        servers: SERVERS.map(|_| Server::new()).into(),
-        clusters: BTreeMap::new(),
-        survivors: None,
-        network: Network::default(),
-        zookeeper: None,
-        auto_join,
-        lists: Vec::new(),
-        wanted: BTreeMap::new(),
-        main: None,
-        backup: None,
-        chaos_until: START,
-        may_split: None,
-        may_meet_late: false,
-        writes: BTreeMap::new(),
-        outcome: LifeOutcome {
-            plan: String::new(),
-            failure: None,
-            states: BTreeSet::new(),
-            calls: 0,
-            log: Vec::new(),
-        },
-        rng,
-    };
+    let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live();
     world.outcome
 }
 
+/// Runs a short life that consists of one episode.
+pub(super) fn simulate_episode(seed: u64, episode: Episode, flaw: Option<Flaw>) -> Option<Failure> {
+    let mut world = World::new(seed, flaw);
+    let (Ok(()) | Err(Over)) = world.live_through(episode);
+    world.outcome.failure
+}
+
 impl World {
+    fn new(seed: u64, flaw: Option<Flaw>) -> Self {
+        let mut rng = Rng::stream(seed, 20);
+        let auto_join = rng.chance(300);
+        Self {
+            now: START,
+            flaw,
+            servers: SERVERS.map(|_| Server::new()).into(),
+            clusters: BTreeMap::new(),
+            survivors: None,
+            network: Network::default(),
+            zookeeper: None,
+            auto_join,
+            lists: Vec::new(),
+            wanted: BTreeMap::new(),
+            main: None,
+            backup: None,
+            chaos_until: START,
+            may_split: None,
+            may_meet_late: false,
+            writes: BTreeMap::new(),
+            outcome: LifeOutcome {
+                plan: String::new(),
+                failure: None,
+                states: BTreeSet::new(),
+                calls: 0,
+                log: Vec::new(),
+            },
+            rng,
+        }
+    }
+
     fn pass(&mut self, span: Span) -> Flow {
         for _ in 0..span.0.div_ceil(TICK.0) {
             self.now += TICK;

@@ -18,7 +18,7 @@ use core::mem;
 use self::client::Client;
 use self::link::{Link, length_of};
 use self::port::Port;
-use self::workload::Workload;
+pub use self::workload::Workload;
 use super::{Failure, Flow, Over, first_violation};
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::rng::Rng;
@@ -71,10 +71,16 @@ struct Load {
     term: Option<Term>,
 }
 
-/// Draws and runs a workload, and adds its name to `plan`.
-pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Failure> {
+/// Runs the wanted workload, or else draws one, and adds its name to `plan`.
+pub(super) fn run(
+    seed: u64,
+    flaw: Option<Flaw>,
+    wanted: Option<Workload>,
+    plan: &mut String,
+) -> Option<Failure> {
     let mut rng = Rng::stream(seed, 18);
-    let workload = Workload::ALL[rng.below(Workload::ALL.len() as u64) as usize];
+    let drawn = Workload::ALL[rng.below(Workload::ALL.len() as u64) as usize];
+    let workload = wanted.unwrap_or(drawn);
     *plan += &format!(", then a cluster under load: {workload:?}");
     let mut load = Load::new(seed, flaw, rng);
     let (Ok(()) | Err(Over)) = load.elect().and_then(|()| load.run(workload));

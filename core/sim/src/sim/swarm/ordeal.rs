@@ -5,12 +5,14 @@ mod auto_join;
 mod crowd;
 mod disaster;
 mod lasting;
+#[cfg(test)]
+mod tests;
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use self::lasting::Lasting;
+pub use self::lasting::Lasting;
 use super::reached::count;
 use super::{Failure, Flow, Gathered, Over, first_violation};
 use crate::base::id::NodeId;
@@ -39,10 +41,25 @@ const HOLDER: usize = 0;
 const WAITER: usize = 1;
 const WRITER: usize = 2;
 
+/// What an ordeal does to the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub enum OrdealKind {
+    /// Old members are upgraded. In the swarm, one of the other kinds follows.
+    Upgrade,
+    /// The cluster is restored or recovered, and then loses disks.
+    Disaster,
+    /// Many recipes share a session whose connection breaks.
+    Crowd,
+    Fault(Lasting),
+}
+
 pub(super) struct Ordeal<'a> {
     sim: &'a mut Sim,
     gathered: &'a mut Gathered,
     rng: Rng,
+    /// The kind to run in place of the one that is drawn.
+    wanted: Option<OrdealKind>,
     voters: Vec<NodeId>,
     learners: Vec<NodeId>,
     /// Whether our lock's holder can reach only the victim, and keeps asking it. It then trusts its lock the longest.
@@ -50,17 +67,19 @@ pub(super) struct Ordeal<'a> {
 }
 
 impl<'a> Ordeal<'a> {
-    /// Draws and runs an ordeal, and adds its name to `plan`.
+    /// Runs the wanted kind of ordeal, or else draws one, and adds its name to `plan`.
     pub(super) fn run(
         sim: &'a mut Sim,
         gathered: &'a mut Gathered,
         rng: Rng,
+        wanted: Option<OrdealKind>,
         plan: &mut String,
     ) -> Option<Failure> {
         let mut ordeal = Self {
             sim,
             gathered,
             rng,
+            wanted,
             voters: Vec::new(),
             learners: Vec::new(),
             is_stranded: false,
@@ -77,9 +96,12 @@ impl<'a> Ordeal<'a> {
         let members = self.sim.latest_configuration().ok_or(Over)?;
         (self.voters, self.learners) = (members.voters().collect(), members.learners().collect());
         let is_mixed = self.sim.nodes().any(|id| self.sim.is_old(id));
-        let is_disaster = self.rng.chance(150);
+        let is_disaster = self.draws(OrdealKind::Disaster, 150);
         if is_mixed || is_disaster || self.rng.chance(500) {
             self.upgrade()?;
+        }
+        if self.wanted == Some(OrdealKind::Upgrade) {
+            return Ok(());
         }
         if is_disaster {
             let restores = self.rng.chance(500);
@@ -98,7 +120,7 @@ impl<'a> Ordeal<'a> {
             return self.lose_disks();
         }
         // Small limits would close the connection of so many recipes.
-        if self.sim.settings().has_server_options() && self.rng.chance(200) {
+        if self.sim.settings().has_server_options() && self.draws(OrdealKind::Crowd, 200) {
             *plan += ", then a crowd of recipes";
             return self.disturb_crowd();
         }
@@ -114,6 +136,11 @@ impl<'a> Ordeal<'a> {
         self.is_stranded = self.rng.chance(500);
         self.open_clients(victim, elsewhere)?;
         self.endure(fault, victim)
+    }
+
+    fn draws(&mut self, kind: OrdealKind, per_mille: u32) -> bool {
+        let is_drawn = self.rng.chance(per_mille);
+        self.wanted.map_or(is_drawn, |wanted| wanted == kind)
     }
 
     fn pick(&mut self, ids: Vec<NodeId>) -> NodeId {
@@ -136,7 +163,10 @@ impl<'a> Ordeal<'a> {
             .into_iter()
             .filter(|it| is_wide || !it.slows_all());
         let faults: Vec<Lasting> = faults.collect();
-        let fault = faults[self.rng.below(faults.len() as u64) as usize];
+        let fault = match self.wanted {
+            Some(OrdealKind::Fault(fault)) => fault,
+            _ => faults[self.rng.below(faults.len() as u64) as usize],
+        };
         let mut followers = self.voters.clone();
         followers.retain(|id| *id != leader);
         let role = self.rng.below(3);

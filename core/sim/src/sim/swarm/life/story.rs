@@ -2,6 +2,7 @@
 
 mod changes;
 mod returns;
+mod short;
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -9,6 +10,7 @@ use core::mem;
 
 use otterkeeper_node::lifecycle::{Input, Intent, Wish};
 
+pub use self::short::Episode;
 use super::operator::mirror;
 use super::server::FAST_DISK;
 use super::zookeeper::{self, Fence, ZooKeeper};
@@ -26,9 +28,7 @@ const EPISODES: usize = 4;
 impl World {
     pub(super) fn live(&mut self) -> Flow {
         let founders = &SERVERS[..self.pick(&[1, 1, 2, 3, 3])];
-        self.wanted
-            .extend(founders.iter().map(|id| (*id, MemberRole::Voter)));
-        self.renew_lists();
+        self.want_founders(founders);
         self.risk_chaos();
         match self.rng.below(8) {
             0 => self.swap(founders),
@@ -63,6 +63,12 @@ impl World {
             }
         }
         self.audit()
+    }
+
+    pub(super) fn want_founders(&mut self, founders: &[NodeId]) {
+        self.wanted
+            .extend(founders.iter().map(|id| (*id, MemberRole::Voter)));
+        self.renew_lists();
     }
 
     fn name(&mut self, episode: &str) {
@@ -214,14 +220,8 @@ impl World {
 
     fn grow(&mut self, count: usize) -> Flow {
         self.name("grown");
-        if self.network.delays.is_empty()
-            && self.rng.chance(250)
-            && let Some(id) = self.want(MemberRole::Learner)
-        {
-            self.name("a distant learner");
-            self.network.delays.insert(id, Span::from_ms(250));
-            self.settle()?;
-            self.pass(Span::from_ms(6_000))?;
+        if self.network.delays.is_empty() && self.rng.chance(250) {
+            self.add_distant_learner()?;
         }
         let new = Vec::from_iter((0..count).filter_map(|_| self.want(MemberRole::Voter)));
         if let Some(id) = new.last() {
@@ -240,22 +240,42 @@ impl World {
         Ok(())
     }
 
+    fn add_distant_learner(&mut self) -> Flow {
+        let Some(id) = self.want(MemberRole::Learner) else {
+            return Ok(());
+        };
+        self.name("a distant learner");
+        self.network.delays.insert(id, Span::from_ms(250));
+        self.settle()?;
+        self.pass(Span::from_ms(6_000))
+    }
+
     /// Sometimes gives a server that is about to join a slow disk or a narrow link.
     fn handicap(&mut self, id: NodeId) -> Flow {
         if self.rng.chance(250) {
-            self.name("a slow disk");
-            let sync = self.span(250, 2_000);
-            self.log(id, &format!("each sync takes {} ms", sync.as_ms()));
-            let (min, max) = (sync, sync);
-            self.with_disk(id, |disk| disk.profile = DiskProfile { min, max });
-        } else if self.rng.chance(80)
-            && let Some(leader) = self.leader()
-        {
-            let (leader, now) = (leader.id(), self.now);
-            self.add_ballast(leader)?;
-            self.name("a long copy");
-            self.sim_of(leader).ok_or(Over)?.net.narrow.insert(id, now);
+            self.slow_down_disk(id);
+        } else if self.rng.chance(80) {
+            self.prolong_copy(id)?;
         }
+        Ok(())
+    }
+
+    fn slow_down_disk(&mut self, id: NodeId) {
+        self.name("a slow disk");
+        let sync = self.span(250, 2_000);
+        self.log(id, &format!("each sync takes {} ms", sync.as_ms()));
+        let (min, max) = (sync, sync);
+        self.with_disk(id, |disk| disk.profile = DiskProfile { min, max });
+    }
+
+    fn prolong_copy(&mut self, id: NodeId) -> Flow {
+        let Some(leader) = self.leader().map(|it| it.id()) else {
+            return Ok(());
+        };
+        let now = self.now;
+        self.add_ballast(leader)?;
+        self.name("a long copy");
+        self.sim_of(leader).ok_or(Over)?.net.narrow.insert(id, now);
         Ok(())
     }
 

@@ -21,7 +21,8 @@ const PATIENCE: Span = Span::from_ms(30_000);
 const CATCH_UP_SPEED: u64 = 16_000_000;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Workload {
+#[doc(hidden)]
+pub enum Workload {
     /// Many clients pipeline values of up to 900 kB through one member.
     LargeWrites,
     /// A session creates thousands of ephemerals below a large parent, and closes, while another lists them.

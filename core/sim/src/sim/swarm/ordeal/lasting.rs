@@ -19,7 +19,8 @@ const SHORT_ELECTION: Span = Span::from_ms(1_000);
 const DAY: Span = Span::from_ms(86_400_000);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Lasting {
+#[doc(hidden)]
+pub enum Lasting {
     Crash,
     Pause,
     CutOff,

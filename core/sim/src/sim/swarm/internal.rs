@@ -1,0 +1,50 @@
+//! Single parts of the random runs, for the tests that hunt a planted bug which only one part can
+//! show. This module is unstable: any release may change it.
+
+use alloc::string::String;
+
+use super::heal::heal;
+pub use super::life::Episode;
+use super::life::simulate_episode;
+pub use super::load::Workload;
+use super::ordeal::Ordeal;
+pub use super::ordeal::{Lasting, OrdealKind};
+use super::{Failure, Gathered, load, mix_versions};
+use crate::base::rng::Rng;
+use crate::config::Flaw;
+use crate::sim::{Sim, SimSettings};
+
+/// The part of a run to simulate. The seed still draws its details.
+#[derive(Clone, Copy, Debug)]
+pub enum Part {
+    Ordeal(OrdealKind),
+    Load(Workload),
+    Life(Episode),
+}
+
+/// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
+#[must_use]
+pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failure> {
+    match part {
+        Part::Ordeal(kind) => simulate_ordeal(seed, kind, flaw),
+        Part::Load(workload) => load::run(seed, flaw, Some(workload), &mut String::new()),
+        Part::Life(episode) => simulate_episode(seed, episode, flaw),
+    }
+}
+
+fn simulate_ordeal(seed: u64, kind: OrdealKind, flaw: Option<Flaw>) -> Option<Failure> {
+    let mut rng = Rng::stream(seed, 16);
+    let mut settings = SimSettings::as_shipped(if rng.chance(500) { 3 } else { 5 });
+    settings.planted = flaw;
+    settings.workload = Some(Default::default());
+    let is_upgrade = kind == OrdealKind::Upgrade;
+    let level = settings.level - u32::from(is_upgrade);
+    settings.level = level;
+    let mut sim = Sim::launch(settings, seed);
+    if is_upgrade {
+        mix_versions(&mut sim, level, &mut rng);
+    }
+    let gathered = &mut Gathered::default();
+    heal(&mut sim, gathered)
+        .or_else(|| Ordeal::run(&mut sim, gathered, rng, Some(kind), &mut String::new()))
+}

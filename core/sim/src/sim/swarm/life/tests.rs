@@ -1,0 +1,65 @@
+//! The models around the servers must not fail a correct cluster.
+
+use otterkeeper_node::lifecycle::{Input, Wish};
+
+use super::network::ends;
+use super::operator::mirror;
+use super::zookeeper::Fence;
+use super::*;
+
+fn succeeds(story: impl FnOnce(&mut World) -> Flow) {
+    let mut world = World::new(1, None);
+    let flow = story(&mut world);
+    assert_eq!(world.outcome.failure, None);
+    assert!(flow.is_ok());
+}
+
+/// A joiner that replays an old configuration is in the same position as this laggard.
+#[test]
+fn a_link_is_not_dropped_again_while_its_end_keeps_an_old_configuration() {
+    succeeds(|world| {
+        world.want_founders(&SERVERS[..5]);
+        world.settle()?;
+        let leader = world.leader().ok_or(Over)?.id();
+        let [lost, laggard] = [0, 1].map(|step| NodeId((leader.0 + step) % 5 + 1));
+        world.network.cut = Some(ends(leader, laggard));
+        world.wipe(lost);
+        world.work_until(|world| {
+            world.is_in_place(lost) && world.network.is_linked(laggard, lost)
+        })?;
+        let known = world
+            .view(laggard)
+            .ok_or(Over)?
+            .configuration()
+            .member(lost);
+        assert_ne!(
+            known.ok_or(Over)?.replica,
+            world.view(lost).ok_or(Over)?.replica()
+        );
+        for _ in 0..200 {
+            world.dial(laggard);
+            assert!(world.network.is_linked(laggard, lost));
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_restarted_takeover_is_held_to_its_new_warning() {
+    succeeds(|world| {
+        let home = SERVERS[0];
+        world.want_founders(&[home]);
+        world.zookeeper = Some(ZooKeeper::new(Fence::Open));
+        world.server_mut(home).command = mirror();
+        world.work_for(Span::from_ms(5_000))?;
+        // An earlier process warned with a write that it had seen, and crashed before the commit.
+        let zookeeper = world.zookeeper.as_mut().ok_or(Over)?;
+        zookeeper.fence = Fence::Lost;
+        zookeeper.zxid += 1;
+        zookeeper.unproven = Some(zookeeper.zxid);
+        world.work_until(|world| {
+            world.tell(home, Input::Wish(Wish::Forced));
+            !world.writes.is_empty()
+        })
+    });
+}
