@@ -37,7 +37,7 @@ function sizes() {
   // The page never downloads the licence notices.
   const plain = files.filter((file) => file.isFile() && !/NOTICES|[.](br|gz)$/.test(file.name));
   const size = (file) => {
-    const path = join(file.parentPath, file.name);
+    const path = join(file.parentPath ?? file.path, file.name);
     const bytes = (suffix) => statSync(path + suffix).size;
     return [relative(www, path), { raw_bytes: bytes(""), gzip_bytes: bytes(".gz"), brotli_bytes: bytes(".br") }];
   };

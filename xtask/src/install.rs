@@ -120,8 +120,8 @@ fn makes_small(package: &str, version: &str, program: &str) -> Option<PathBuf> {
         ));
         None
     };
-    if !has("npm") {
-        return skip("npm is not installed");
+    if !system::has_node() {
+        return skip("npm or a recent Node.js is missing");
     }
     match npm(package, version) {
         Ok(folder) => Some(folder.join(program)),
@@ -338,11 +338,17 @@ pub(crate) fn python_with_chdb() -> Result<PathBuf> {
     python("chdb", &[CHDB, KAZOO], "import chdb, kazoo")
 }
 
+/// A Python with pip, which the system's may lack.
+pub(crate) fn python_with_pip() -> Result<PathBuf> {
+    python("pip", &[], "import pip")
+}
+
 /// A Python environment below `target/` with these packages. The script `probe` succeeds if they are installed.
 fn python(name: &str, packages: &[&str], probe: &str) -> Result<PathBuf> {
     let folder = crate::target("tools").join(name);
     let python = folder.join("bin/python");
-    if runs(&python, probe) {
+    // The environment keeps the Python that created it, even after a newer one is installed.
+    if system::is_usable_python(python.as_os_str()) && runs(&python, probe) {
         return Ok(python);
     }
     require(&[system::PYTHON])?;
@@ -350,6 +356,9 @@ fn python(name: &str, packages: &[&str], probe: &str) -> Result<PathBuf> {
         .args(&["-m", "venv", "--clear"])
         .args(&[&folder])
         .run()?;
+    if packages.is_empty() {
+        return Ok(python);
+    }
     Step::new(&format!("install {name}"), &python)
         .args(&[
             "-m",

@@ -1,6 +1,7 @@
 //! Programs that come from the system's package manager. They are found by what they do, not by
 //! package name, so it does not matter how they were installed.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -50,16 +51,33 @@ impl Manager {
 }
 
 pub(crate) const NODE: Need = Need {
-    name: "Node.js and npm",
-    is_met: || has("node") && has("npm"),
+    name: "npm, and Node.js 18.19, 20.9 or later (conda-forge has one if your system's is older)",
+    is_met: has_node,
     packages: ["nodejs npm", "nodejs npm", "node"],
 };
 
+pub(super) fn has_node() -> bool {
+    has("npm") && output("node", &["--version"]).is_some_and(|it| is_usable_node(&it))
+}
+
+/// The JUnit reporter arrived in 18.19 and 20.8, and ESLint needs 20.9 or 21.1.
+fn is_usable_node(version: &str) -> bool {
+    matches!(
+        major_and_minor(version.trim_start_matches('v')),
+        Some((18, 19..) | (20, 9..) | (21, 1..) | (22.., _))
+    )
+}
+
 pub(crate) const PYTHON: Need = Need {
-    name: "Python 3 with venv",
-    is_met: || output("python3", &["-c", "import venv, ensurepip"]).is_some(),
+    name: "Python 3.10 or later, with venv (conda-forge has one if your system's is older)",
+    is_met: || is_usable_python("python3".as_ref()),
     packages: ["python3 python3-venv", "python3", "python"],
 };
+
+/// The tests use `X | None`, which came with 3.10. macOS has 3.9.
+pub(super) fn is_usable_python(program: &OsStr) -> bool {
+    output(program, &["-c", "import ensurepip, venv; int | None"]).is_some()
+}
 
 pub(crate) const CHROMIUM: Need = Need {
     name: "Chromium or Chrome (or set OTTERKEEPER_CHROMIUM)",
@@ -86,12 +104,21 @@ pub(crate) const KOREAN_FONT: Need = Need {
     ],
 };
 
-/// macOS comes with LibreSSL under this name, which lacks options that the tests use.
 pub(crate) const OPENSSL: Need = Need {
-    name: "OpenSSL",
-    is_met: || output("openssl", &["version"]).is_some_and(|it| it.starts_with("OpenSSL")),
+    name: "OpenSSL 3 or later",
+    is_met: || output("openssl", &["version"]).is_some_and(|it| is_usable_openssl(&it)),
     packages: ["openssl"; 3],
 };
+
+/// The tests use `req -CA`, which neither OpenSSL 1.1 nor the LibreSSL of macOS has.
+fn is_usable_openssl(version: &str) -> bool {
+    version.strip_prefix("OpenSSL ").and_then(major_and_minor) >= Some((3, 0))
+}
+
+fn major_and_minor(version: &str) -> Option<(u32, u32)> {
+    let mut numbers = version.split('.').map(|it| it.parse().ok());
+    Some((numbers.next()??, numbers.next()??))
+}
 
 pub(crate) const CURL: Need = Need {
     name: "curl",
@@ -143,6 +170,18 @@ pub(crate) const JETTY: Need = Need {
             .all(|it| std::path::Path::new(&format!("/usr/share/java/{it}.jar")).exists())
     },
     packages: ["libjetty9-java libjackson2-databind-java", "", ""],
+};
+
+pub(crate) const LINTIAN: Need = Need {
+    name: "lintian and dpkg-deb",
+    is_met: || has("lintian") && has("dpkg-deb"),
+    packages: ["lintian", "", ""],
+};
+
+pub(crate) const SYSTEMD: Need = Need {
+    name: "systemd-analyze",
+    is_met: || has("systemd-analyze"),
+    packages: ["systemd", "systemd", ""],
 };
 
 /// With apt, it is unpacked below `target/`, which needs no root.
@@ -207,7 +246,7 @@ fn advice(missing: &[Need], manager: Option<Manager>) -> String {
 }
 
 /// What a program prints, if it exists and succeeds.
-fn output(program: &str, arguments: &[&str]) -> Option<String> {
+fn output(program: impl AsRef<OsStr>, arguments: &[&str]) -> Option<String> {
     let output = Command::new(program).args(arguments).output().ok()?;
     output
         .status
@@ -228,8 +267,22 @@ mod tests {
             (None, "package manager"),
         ] {
             let text = advice(&[NODE, SHELLCHECK], manager);
-            assert!(text.contains("  Node.js and npm\n  ShellCheck\n"), "{text}");
+            let names = format!("  {}\n  ShellCheck\n", NODE.name);
+            assert!(text.contains(&names), "{text}");
             assert!(text.ends_with(ending), "{text}");
         }
+    }
+
+    #[test]
+    fn old_programs_count_as_missing() {
+        for version in ["v18.19.1\n", "v20.9.0\n", "v20.20.2\n", "v24.0.0\n"] {
+            assert!(is_usable_node(version), "{version}");
+        }
+        for version in ["v12.22.9\n", "v18.18.2\n", "v19.9.0\n", "v20.8.1\n", ""] {
+            assert!(!is_usable_node(version), "{version}");
+        }
+        assert!(is_usable_openssl("OpenSSL 3.0.17 1 Jul 2025\n"));
+        assert!(!is_usable_openssl("OpenSSL 1.1.1w  11 Sep 2023\n"));
+        assert!(!is_usable_openssl("LibreSSL 3.3.6\n"));
     }
 }

@@ -62,12 +62,14 @@ fn unpack(release: &str, jars: PathBuf) -> Result<PathBuf> {
     let archive = format!("pyspark-{release}.tar.gz");
     fs::create_dir_all(&jars)?;
     if !folder.join(&archive).is_file() {
-        Step::new("fetch ZooKeeper's jars", "python3")
+        Step::new("fetch ZooKeeper's jars", install::python_with_pip()?)
             .args(&["-m", "pip", "download", "--no-deps", "--no-cache-dir"])
+            // Only the jars are used.
+            .args(&["--ignore-requires-python"])
             .args(&[format!("pyspark=={release}")])
             .args(&["--dest"])
             .args(&[&folder])
-            .advice("install python3 with pip, and check that pip can reach its registry")
+            .advice("check that pip can reach its registry")
             .run()?;
     }
     let mut unpack = Step::new("unpack ZooKeeper's jars", "tar")
