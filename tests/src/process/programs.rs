@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::OnceLock;
 
+use serde_json::Value;
+
 use super::{serve, wait_until};
 
 /// The server's binary.
@@ -20,15 +22,25 @@ pub fn binary() -> &'static Path {
 pub fn build(package: &str) -> PathBuf {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let args = ["build", "--quiet", "--package", package, "--bin", package];
-    let built = Command::new(cargo).args(args).status();
-    assert!(
-        built.is_ok_and(|status| status.success()),
-        "{package} does not build"
-    );
-    // The test binary is in target/PROFILE/deps.
-    let test = std::env::current_exe().expect("a test knows where it lies");
-    let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
-    target.join("debug").join(package)
+    let built = Command::new(cargo)
+        .args(args)
+        .arg("--message-format=json-render-diagnostics")
+        .stderr(Stdio::inherit())
+        .output()
+        .expect("cargo starts");
+    assert!(built.status.success(), "{package} does not build");
+    // The layout of Cargo's folders depends on its version and settings.
+    executable(&String::from_utf8_lossy(&built.stdout), package)
+        .unwrap_or_else(|| panic!("Cargo reported no executable for {package}"))
+}
+
+/// The path of the binary `name` in Cargo's JSON messages.
+fn executable(messages: &str, name: &str) -> Option<PathBuf> {
+    messages
+        .lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+        .filter(|message| message["target"]["name"] == name)
+        .find_map(|message| message["executable"].as_str().map(PathBuf::from))
 }
 
 /// The command that starts a server from ZooKeeper's settings.
@@ -95,4 +107,18 @@ pub fn python_of(variable: &str, script: &str) -> Command {
     command.arg("-B").arg(script);
     command.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/python"));
     command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_is_found_after_the_library_of_the_same_name() {
+        let messages = r#"{"target":{"name":"a"},"executable":null}
+            {"target":{"name":"a"},"executable":"/anywhere/a"}
+            {"reason":"build-finished","success":true}"#;
+        assert_eq!(executable(messages, "a"), Some("/anywhere/a".into()));
+        assert_eq!(executable(messages, "b"), None);
+    }
 }
