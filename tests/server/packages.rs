@@ -9,8 +9,7 @@ use std::process::Command;
 
 use otterkeeper::config::SETTINGS;
 use otterkeeper_tests::process::{
-    PATIENCE, Process, Signal, binary, free_ports, http, readdress, signal, skip, temp_folder,
-    wait_until,
+    PATIENCE, Process, Signal, binary, free_ports, http, readdress, signal, temp_folder, wait_until,
 };
 
 fn shipped(file: &str) -> String {
@@ -90,7 +89,7 @@ fn the_unit_starts_the_sample_configuration() {
 }
 
 #[test]
-#[ignore = "needs systemd-analyze: cargo xtask test --full"]
+#[ignore = "needs systemd-analyze: cargo xtask test --long"]
 fn systemd_accepts_the_unit() {
     let scratch = temp_folder();
     let file = scratch.path().join("otterkeeper.service");
@@ -102,14 +101,13 @@ fn systemd_accepts_the_unit() {
             .args(args)
             .arg(&file)
             .output()
+            .expect("systemd-analyze is installed")
     };
-    let Ok(verified) = analyze(&["verify", "--man=no"]) else {
-        return skip("there is no systemd-analyze");
-    };
+    let verified = analyze(&["verify", "--man=no"]);
     // It only warns of a key that it does not know.
     let complains = String::from_utf8_lossy(&verified.stderr).contains("otterkeeper");
     assert!(verified.status.success() && !complains, "{verified:?}");
-    let rated = analyze(&["security", "--offline=true", "--threshold=20"]).unwrap();
+    let rated = analyze(&["security", "--offline=true", "--threshold=20"]);
     assert!(rated.status.success(), "{rated:?}");
     assert!(unit.contains("\nStartLimitIntervalSec=0\n"));
 }
@@ -117,25 +115,26 @@ fn systemd_accepts_the_unit() {
 #[test]
 #[ignore = "needs the packages and lintian: cargo xtask test --long"]
 fn the_debian_package_follows_the_policy() {
-    let Some(package) = package(".deb") else {
-        return skip("there is no Debian package");
-    };
     let mut lintian = Command::new("lintian");
-    lintian.args(["--fail-on=error,warning"]).arg(package);
-    let Ok(output) = lintian.output() else {
-        return skip("there is no lintian");
-    };
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{said}");
+    lintian.arg("--fail-on=error,warning").arg(package(".deb"));
+    let output = lintian.output().expect("lintian is installed");
+    let said = [output.stdout, output.stderr].concat();
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&said)
+    );
 }
 
 /// The package whose name has this ending.
-fn package(end: &str) -> Option<PathBuf> {
+fn package(end: &str) -> PathBuf {
     let folder = env::var_os("OTTERKEEPER_DIST").expect("the folder of the packages");
     let mut files = fs::read_dir(folder)
         .unwrap()
         .map(|file| file.unwrap().path());
-    files.find(|path| path.display().to_string().ends_with(end))
+    files
+        .find(|path| path.display().to_string().ends_with(end))
+        .unwrap_or_else(|| panic!("no package ends with {end}"))
 }
 
 #[test]
@@ -144,14 +143,14 @@ fn the_packages_hold_what_a_system_needs() {
     let listed = |end: &str, program: &str, args: &[&str]| {
         let output = Command::new(program)
             .args(args)
-            .arg(package(end)?)
+            .arg(package(end))
             .output()
             .unwrap();
-        Some(String::from_utf8(output.stdout).unwrap())
+        String::from_utf8(output.stdout).unwrap()
     };
-    let archive = listed(".tar.gz", "tar", &["-tvzf"]).expect("there is an archive");
+    let archive = listed(".tar.gz", "tar", &["-tvzf"]);
     let debian = listed(".deb", "dpkg-deb", &["--contents"]);
-    for list in [Some(archive), debian].into_iter().flatten() {
+    for list in [archive, debian] {
         for file in [
             "usr/bin/otterkeeper",
             "usr/share/otterkeeper/bin/zkServer.sh",
@@ -174,7 +173,7 @@ fn the_packages_hold_what_a_system_needs() {
 #[test]
 #[ignore = "needs the packages: cargo xtask test --long"]
 fn the_notices_cover_the_server_and_its_page() {
-    let root = package("root").expect("the packaged files");
+    let root = package("root");
     let notices =
         fs::read_to_string(root.join("usr/share/doc/otterkeeper/THIRD-PARTY-NOTICES.txt")).unwrap();
     // The last two are the authors of C code that crates bundle: AWS-LC and mimalloc.

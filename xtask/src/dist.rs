@@ -119,11 +119,24 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
         .args(&[&manual])
         .quiet()
         .run()?;
-    // Whatever this user's own files look like, others may read these.
+    set_modes(root)
+}
+
+/// Gives a package's files and folders the usual permissions, whatever this user's umask is.
+fn set_modes(root: &Path) -> Result<()> {
     for path in files(root)? {
-        let is_program = path == binary || path.ends_with(SCRIPT);
+        let is_script =
+            path.starts_with(root.join("DEBIAN")) && fs::read(&path)?.starts_with(b"#!");
+        let is_program = is_script || path.ends_with(BINARY) || path.ends_with(SCRIPT);
         let mode = if is_program { 0o755 } else { 0o644 };
-        fs::set_permissions(path, fs::Permissions::from_mode(mode))?;
+        fs::set_permissions(&path, fs::Permissions::from_mode(mode))?;
+        for folder in path
+            .ancestors()
+            .skip(1)
+            .take_while(|it| it.starts_with(root))
+        {
+            fs::set_permissions(folder, fs::Permissions::from_mode(0o755))?;
+        }
     }
     Ok(())
 }
@@ -174,11 +187,7 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
         fs::remove_file(about.join(document))?;
     }
     fs::write(about.join("control"), control)?;
-    for path in files(&about)? {
-        let is_script = fs::read(&path)?.starts_with(b"#!");
-        let mode = if is_script { 0o755 } else { 0o644 };
-        fs::set_permissions(path, fs::Permissions::from_mode(mode))?;
-    }
+    set_modes(root)?;
     let package = folder.join(format!("otterkeeper_{VERSION}_{architecture}.deb"));
     Step::new("Debian package", "dpkg-deb")
         .args(&["--root-owner-group", "--build"])
@@ -228,9 +237,6 @@ fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
         .args(&[documents.join("changelog")])
         .quiet()
         .run()?;
-    for document in ["copyright", "changelog.gz"] {
-        fs::set_permissions(documents.join(document), fs::Permissions::from_mode(0o644))?;
-    }
     Ok(())
 }
 
@@ -246,4 +252,24 @@ fn said(command: &mut Command) -> Result<String> {
     let output = command.output()?;
     ensure!(output.status.success(), "{command:?} fails");
     Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn permissions_do_not_depend_on_the_umask() {
+        let root = tempfile::tempdir().unwrap();
+        let path = |name| root.path().join(name);
+        for name in [BINARY, "DEBIAN/postinst", "usr/share/example.sh"] {
+            make_parent(&path(name)).unwrap();
+            fs::write(path(name), "#!/bin/sh").unwrap();
+        }
+        fs::set_permissions(path("usr"), fs::Permissions::from_mode(0o775)).unwrap();
+        set_modes(root.path()).unwrap();
+        let mode = |name| path(name).metadata().unwrap().permissions().mode() & 0o777;
+        assert_eq!(["usr", BINARY, "DEBIAN/postinst"].map(mode), [0o755; 3]);
+        assert_eq!(mode("usr/share/example.sh"), 0o644);
+    }
 }
