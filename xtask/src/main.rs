@@ -47,7 +47,7 @@ fn main() -> ExitCode {
             addresses,
             ..
         } => web::web(measure, picture, publish.as_deref(), &addresses),
-        Command::Npm { measure } => npm::npm(measure),
+        Command::Npm { measure, source } => npm::npm(measure, source.as_deref()),
         Command::Dist => dist::dist(),
         Command::Crates => crates::crates(),
         Command::Nemesis(args) => nemesis::nemesis(&args),
@@ -103,6 +103,9 @@ enum Command {
         /// Also measures its size, its speed against node-zookeeper-client, and lock handovers
         #[arg(long)]
         measure: bool,
+        /// The URL of the project's repository, which the package and its README then link to
+        #[arg(long, value_name = "URL", value_parser = web::url)]
+        source: Option<String>,
     },
     /// Packages the server and its page in target/dist, as an archive and a Debian package
     Dist,

@@ -7,6 +7,8 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use regex_lite::{Captures, Regex};
+use serde_json::json;
 
 use crate::files::copy;
 use crate::screen::say;
@@ -16,8 +18,8 @@ use crate::{install, notices, page, server};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-pub(crate) fn npm(measure: bool) -> Result<ExitCode> {
-    let tarball = pack()?;
+pub(crate) fn npm(measure: bool, repository: Option<&str>) -> Result<ExitCode> {
+    let tarball = pack_for(repository.map(|url| url.trim_end_matches(".git")))?;
     if measure {
         page::optimised()?;
         let step = Step::new("measure the package", install::supported_node()?)
@@ -34,6 +36,11 @@ pub(crate) fn npm(measure: bool) -> Result<ExitCode> {
 
 /// Builds the package, and returns its tarball.
 pub(crate) fn pack() -> Result<PathBuf> {
+    pack_for(None)
+}
+
+/// Like [`pack`], with links to the repository at this URL.
+fn pack_for(repository: Option<&str>) -> Result<PathBuf> {
     let typescript = install::typescript()?;
     let crates = [
         "-p=otterkeeper-js-engine",
@@ -80,16 +87,10 @@ pub(crate) fn pack() -> Result<PathBuf> {
         .run()?;
     fs::write(package.join("cjs/package.json"), r#"{"type": "commonjs"}"#)?;
 
-    // Edited as text, because the order of the conditions in `exports` matters.
-    let manifest = fs::read_to_string(source.join("package.json"))?;
-    let manifest = manifest.replacen('{', &format!("{{\n  \"version\": \"{VERSION}\","), 1);
-    fs::write(package.join("package.json"), manifest)?;
+    fs::write(package.join("package.json"), manifest(repository)?)?;
+    fs::write(package.join("README.md"), readme(repository)?)?;
     copy(&source.join("examples"), &package.join("examples"))?;
     fs::copy(crate::root().join("LICENSE"), package.join("LICENSE"))?;
-    fs::copy(
-        crate::root().join("docs/javascript.md"),
-        package.join("README.md"),
-    )?;
     let linked = ["otterkeeper-js-engine", "otterkeeper-js-simulator"];
     notices::write(&linked.map(|name| (name, toolchain::PAGE)), &package)?;
     Step::new("pack the npm package", "npm")
@@ -97,6 +98,34 @@ pub(crate) fn pack() -> Result<PathBuf> {
         .directory(&package)
         .run()?;
     Ok(crate::target(&format!("npm/otterkeeper-{VERSION}.tgz")))
+}
+
+/// The package's `package.json`.
+fn manifest(repository: Option<&str>) -> Result<String> {
+    let mut head = format!("{{\n  \"version\": \"{VERSION}\",");
+    if let Some(url) = repository {
+        let url = format!("git+{url}.git");
+        let entry = json!({"type": "git", "url": url, "directory": "web/client"});
+        head += &format!("\n  \"repository\": {entry},");
+    }
+    // Edited as text, because the order of the conditions in `exports` matters.
+    let manifest = fs::read_to_string(crate::root().join("web/client/package.json"))?;
+    Ok(manifest.replacen('{', &head, 1))
+}
+
+/// The manual's page on JavaScript. The package has no other page, so relative links point to this
+/// version's tag in the repository, or become plain text without one.
+fn readme(repository: Option<&str>) -> Result<String> {
+    let page = fs::read_to_string(crate::root().join("docs/javascript.md"))?;
+    let relative = Regex::new(r"\[([^\[\]]+)\]\(([\w.][\w./#-]*)\)")?;
+    let relink = |link: &Captures| {
+        let Some(url) = repository else {
+            return link[1].to_owned();
+        };
+        let path = format!("docs/{}", &link[2]).replace("docs/../", "");
+        format!("[{}]({url}/blob/v{VERSION}/{path})", &link[1])
+    };
+    Ok(relative.replace_all(&page, relink).into_owned())
 }
 
 /// A crate's bindings, with its WebAssembly inside.
@@ -123,4 +152,44 @@ pub(crate) fn with_tools(step: Step, tarball: &Path, server: &Path) -> Result<St
             install::esbuild().unwrap_or_default(),
         )
         .env("OTTERKEEPER_CHROMIUM", install::chromium()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    const REPOSITORY: &str = "https://example.org/code";
+
+    /// The targets of the README's links, except those that already worked in the package.
+    fn links(repository: Option<&str>) -> Vec<String> {
+        let readme = readme(repository).unwrap();
+        let targets = readme.split("](").skip(1);
+        targets
+            .map(|rest| rest.split(')').next().unwrap().to_owned())
+            .filter(|it| it.starts_with(REPOSITORY) || !it.starts_with('#') && !it.contains("://"))
+            .collect()
+    }
+
+    #[test]
+    fn no_link_of_the_readme_is_dead() {
+        assert_eq!(links(None), [""; 0]);
+        let links = links(Some(REPOSITORY));
+        assert!(links.len() > 5, "{links:?}");
+        for link in links {
+            let path = link.strip_prefix(&format!("{REPOSITORY}/blob/v{VERSION}/"));
+            let file = path.expect(&link).split('#').next().unwrap();
+            assert!(crate::root().join(file).is_file(), "{link}");
+        }
+    }
+
+    #[test]
+    fn the_manifest_names_the_repository_if_it_is_known() {
+        let read = |url| serde_json::from_str::<Value>(&manifest(url).unwrap()).unwrap();
+        assert_eq!(read(None)["version"], VERSION);
+        assert_eq!(read(None).get("repository"), None);
+        let repository = &read(Some(REPOSITORY))["repository"];
+        assert_eq!(repository["url"], "git+https://example.org/code.git");
+    }
 }

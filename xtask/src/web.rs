@@ -10,7 +10,7 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result};
 
-pub(crate) use self::publish::Addresses;
+pub(crate) use self::publish::{Addresses, url};
 use crate::files::files;
 use crate::screen::{self, say};
 use crate::{install, page, server, step};

@@ -24,7 +24,7 @@ pub(crate) struct Addresses {
     source: Option<String>,
 }
 
-fn url(text: &str) -> Result<String> {
+pub(crate) fn url(text: &str) -> Result<String> {
     let has_scheme = text.starts_with("https://") || text.starts_with("http://");
     ensure!(
         has_scheme && !text.contains(['"', '&', '?', '#', ' ']),
