@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
 use serde_json::{Value, json};
 
 use super::verbs::Line;
@@ -32,6 +32,33 @@ fn a_measurement_says_what_it_leaves() {
         complaint.contains("10 znodes remain under /bench"),
         "{complaint}"
     );
+}
+
+#[test]
+fn a_measurement_needs_a_znode_that_exists() {
+    let line = Line::new();
+    let folder = temp_folder();
+    let list = folder.path().join("paths");
+    let paths = format!("--paths={}", list.display());
+    let bench = |flag: &str| {
+        let brief = ["--reads=100", "--seconds=0.05", "--warm-up=0"];
+        otterkeeper(&[&["bench", "--zk", line.zk(), flag][..], &brief].concat())
+    };
+    let fails = |flag: &str, cause: &str| {
+        let output = bench(flag);
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && said.contains(cause), "{said}");
+    };
+    line.run(&["create", "/a"]);
+    fails("--reuse", "the first is \"/bench/000000\"");
+    fs::write(&list, b"\xFF\xFE/\0a\0").expect("there is room");
+    fails(&paths, "UTF-16");
+    let missing = "/a \n/a/\n".repeat(150);
+    fs::write(&list, &missing).expect("there is room");
+    fails(&paths, "the first is \"/a \"");
+    fs::write(&list, format!("\u{FEFF}{missing}/a")).expect("there is room");
+    let output = bench(&paths);
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[test]

@@ -177,7 +177,8 @@ impl Args {
 /// Runs the measurement and prints it.
 ///
 /// # Errors
-/// If a server cannot be reached, opens no session, or refuses to create the znodes.
+/// If a server cannot be reached, opens no session, refuses to create the znodes, or has
+/// none of those that should exist.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let figures = if let Some(directory) = &args.fsync_probe {
         let (rate, latencies) = sync_rate::run(directory, args.seconds)
@@ -207,7 +208,7 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         return reconnect::run(&args.servers()?, args.connections, authority);
     }
     let value = value(args.value_bytes);
-    let paths = match &args.paths {
+    let mut paths = match &args.paths {
         Some(file) => Paths::read(file)?,
         None => Paths::Numbered(args.keys()),
     };
@@ -224,6 +225,9 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
     };
     if floor.is_none() {
         setup::run(args, &servers, &value)?;
+        if args.paths.is_some() || args.reuse {
+            setup::find_any(&mut paths, &servers[0])?;
+        }
     }
     let plan = load::Plan {
         servers: &servers,

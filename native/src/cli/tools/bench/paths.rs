@@ -1,9 +1,9 @@
 //! The paths that a load reads and writes.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
+use otterkeeper_server::os::text_file;
 
 /// The fewest digits in the name of a numbered znode.
 const DIGITS: usize = 6;
@@ -21,14 +21,14 @@ pub(super) enum Paths {
 
 impl Paths {
     pub(super) fn read(file: &Path) -> anyhow::Result<Self> {
-        let text = fs::read_to_string(file).map_err(anyhow::Error::from);
+        let text = text_file::read(file).map_err(anyhow::Error::from);
         text.and_then(|text| Self::parse(&text))
             .with_context(|| format!("cannot read paths from {}", file.display()))
     }
 
     fn parse(lines: &str) -> anyhow::Result<Self> {
         let (mut text, mut count) = (String::with_capacity(lines.len() + 1), 0);
-        for (number, line) in (1..).zip(lines.trim_start_matches('\u{FEFF}').lines()) {
+        for (number, line) in (1..).zip(lines.lines()) {
             if line.starts_with('/') {
                 ensure!(
                     !line.contains(char::is_control),
@@ -63,6 +63,13 @@ impl Paths {
                 *next = (*next + line.len() + 1) % text.len();
                 line.as_bytes()
             }
+        }
+    }
+
+    /// Makes a list start again at its first line.
+    pub(super) const fn rewind(&mut self) {
+        if let Self::Listed { next, .. } = self {
+            *next = 0;
         }
     }
 
@@ -121,7 +128,7 @@ mod tests {
 
     #[test]
     fn listed_paths_repeat_in_order() {
-        let mut paths = Paths::parse("\u{FEFF}/a\r\n\r\n/b c").unwrap();
+        let mut paths = Paths::parse("/a\r\n\r\n/b c").unwrap();
         assert_eq!(paths.count(), 2);
         for expected in ["/a", "/b c", "/a"] {
             assert_eq!(paths.next(0), expected.as_bytes());

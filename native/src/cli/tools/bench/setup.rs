@@ -6,6 +6,7 @@ use anyhow::{Context, bail};
 
 use super::Args;
 use super::link::Link;
+use super::paths::Paths;
 use super::server::Server;
 use super::wire::{Session, Template};
 
@@ -13,6 +14,8 @@ use super::wire::{Session, Template};
 const SILENCE: Duration = Duration::from_secs(10);
 /// The number of outstanding requests.
 const WINDOW: u32 = 100;
+const BAD_ARGUMENTS: i32 = -8;
+const NO_NODE: i32 = -101;
 const NODE_EXISTS: i32 = -110;
 
 /// Creates the znodes, then waits until every server has them, so that no read fails.
@@ -30,6 +33,37 @@ pub(super) fn run(args: &Args, servers: &[Server], value: &[u8]) -> anyhow::Resu
                 server.name
             );
         }
+    }
+    Ok(())
+}
+
+/// Fails if none of the paths exists, because the load would then measure only errors.
+pub(super) fn find_any(paths: &mut Paths, server: &Server) -> anyhow::Result<()> {
+    let mut link = open(server)?;
+    let read = Template::get_data();
+    let count = paths.count();
+    let mut is_found = false;
+    for first in (0..count).step_by(WINDOW as usize) {
+        let window = first..count.min(first + WINDOW);
+        for key in window.clone() {
+            link.queue(&read, paths.next(key), 0);
+        }
+        for _ in window {
+            is_found |= !matches!(link.answer()?, NO_NODE | BAD_ARGUMENTS);
+        }
+        if is_found {
+            break;
+        }
+    }
+    link.close();
+    paths.rewind();
+    if !is_found {
+        // The quotes show trailing spaces.
+        let first = String::from_utf8_lossy(paths.next(0));
+        bail!(
+            "none of the paths exists on {}: the first is {first:?}",
+            server.name
+        );
     }
     Ok(())
 }
