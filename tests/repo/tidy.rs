@@ -14,4 +14,5 @@ mod dependencies;
 mod deprecated;
 mod features;
 mod layers;
+mod portable;
 mod text;

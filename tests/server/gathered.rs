@@ -8,11 +8,14 @@ use std::process::Command;
 use otterkeeper_client::Tls;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Cluster, Process, Request, binary, http, metric, otterkeeper, wait_until,
+    Cluster, Process, Request, binary, http, metric, otterkeeper, skip_unless_linux, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpSocket;
+
+/// Whether a server knows its resident memory on this system.
+const REPORTS_MEMORY: bool = cfg!(target_os = "linux");
 
 /// Runs the command line in the background.
 fn background(args: &[&str]) -> Process {
@@ -110,7 +113,8 @@ fn each_member_shows_all() {
             let leads = member["id"] == leader;
             assert_eq!(report["role"] == "leader", leads);
             assert_eq!(reasons(member).contains(&"won"), leads, "{member}");
-            assert!(report["memory_bytes"].as_u64() > Some(1 << 20), "{report}");
+            let has_memory = report["memory_bytes"].as_u64() > Some(1 << 20);
+            assert_eq!(has_memory, REPORTS_MEMORY, "{report}");
             let links = list(report, "links");
             assert_eq!(links.len(), 2);
             for link in links {
@@ -245,16 +249,11 @@ fn figures_follow_a_load() {
         |figures| last(figures, "writes") > Some(1.0),
     );
     assert_eq!(ask(&first, "/api/v1/figures")["id"], 1);
-    for name in [
-        "reads",
-        "write_ms",
-        "write_p99_ms",
-        "read_ms",
-        "sync_ms",
-        "memory_bytes",
-    ] {
+    for name in ["reads", "write_ms", "write_p99_ms", "read_ms", "sync_ms"] {
         assert!(last(&figures, name) > Some(0.0), "{name}: {figures}");
     }
+    let has_memory = last(&figures, "memory_bytes") > Some(0.0);
+    assert_eq!(has_memory, REPORTS_MEMORY, "{figures}");
     assert_eq!(
         (&figures["id"], &figures["every_s"]),
         (&json!(1), &json!(10))
@@ -271,6 +270,9 @@ fn figures_follow_a_load() {
 
 #[test]
 fn a_viewer_that_does_not_read_is_dropped() {
+    if skip_unless_linux("TCP_USER_TIMEOUT") {
+        return;
+    }
     let cluster = Cluster::start(1);
     let server = &cluster.member(0).http;
     let open_files = || metric(server, "open_files");
