@@ -20,18 +20,17 @@ jobs:
       matrix:
         suite: [long-only, swap, kubernetes]
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     container:
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Earlier releases are built from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
-      - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/container
       - uses: ./.github/actions/cache
         with:
           key: ${{ matrix.suite }}

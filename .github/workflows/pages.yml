@@ -4,33 +4,39 @@
 name: Pages
 
 on:
-  push:
-    tags: ["v*"]
+  workflow_call:
   workflow_dispatch:
 
 permissions:
-  contents: write
-  pages: write
-  id-token: write
-
-concurrency: pages
+  contents: read
 
 jobs:
+  # A release calls this workflow after its own tests.
+  test:
+    if: github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/ci.yml
+
   publish:
+    needs: test
+    if: ${{ !cancelled() && contains(fromJSON('["success", "skipped"]'), needs.test.result) }}
+    permissions:
+      contents: write
+      pages: write
+      id-token: write
+    concurrency: pages
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container: rust:1.95-bookworm
     environment: github-pages
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/container
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - name: Check out the published site
         run: |
-          git config --global --add safe.directory "*"
           if git show-ref --quiet origin/gh-pages; then
             git worktree add site gh-pages
           else
@@ -41,12 +47,11 @@ jobs:
         env:
           URL: ${{ steps.pages.outputs.base_url }}
       - name: Keep the site
-        working-directory: site
         run: |
-          git add --all
-          git -c user.name=Pages -c user.email= commit --allow-empty --message "Publish $GITHUB_SHA"
+          git -C site add --all
+          git -C site -c user.name=Pages -c user.email= commit --allow-empty --message "Publish $GITHUB_SHA"
           git push origin gh-pages
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5

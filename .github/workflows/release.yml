@@ -1,4 +1,4 @@
-# Builds the artefacts of a tag. It publishes nothing.
+# Tests a tag, then builds its artefacts and publishes the site. It publishes no artefact.
 name: Release
 
 on:
@@ -9,24 +9,39 @@ permissions:
   contents: read
 
 jobs:
+  version:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: Check that the tag is the version
+        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+
   test:
+    needs: version
     uses: ./.github/workflows/long.yml
+
+  pages:
+    needs: test
+    permissions:
+      contents: write
+      pages: write
+      id-token: write
+    uses: ./.github/workflows/pages.yml
 
   packages:
     needs: test
     runs-on: ubuntu-24.04
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
-      - run: git config --global --add safe.directory "$PWD"
-      - name: Check that the tag is the version
-        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - uses: ./.github/actions/container
       - run: micromamba create -y -p /opt/tools -c conda-forge cargo-deny=0.19 kubernetes-helm=4.2
       - run: /opt/tools/bin/cargo-deny check advisories
-      - run: cargo xtask npm
+      - run: cargo xtask npm --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - run: cargo xtask crates
       - name: Collect the artefacts
         run: |
@@ -36,7 +51,7 @@ jobs:
           cp ../npm/*.tgz ../package/*.crate .
           tar -czf page.tar.gz -C ../www .
           sha256sum -- *.* chart/* > SHA256SUMS
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: target/artefacts
@@ -50,14 +65,14 @@ jobs:
     # A newer system could make the server need a newer glibc.
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/container
       - run: cargo xtask dist
       - run: sha256sum -- *.tar.gz *.deb > SHA256SUMS
         working-directory: target/dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: server-${{ runner.arch }}
           path: |
@@ -72,7 +87,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: docker build -t "otterkeeper:${GITHUB_REF_NAME#v}" -f deploy/Dockerfile .
@@ -85,7 +100,7 @@ jobs:
           docker exec trial otterkeeper create /otter kelp
           test "$(docker exec trial otterkeeper get /otter)" = kelp
       - run: docker save -o image.tar otterkeeper
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ runner.arch }}
           path: image.tar

@@ -1,9 +1,9 @@
 name: Cache
-description: Keeps downloaded and compiled dependencies, and the servers of earlier releases.
+description: Keeps downloaded and compiled dependencies, the test runner, and the servers of earlier releases.
 
 inputs:
   key:
-    description: Distinguishes the jobs of a matrix.
+    description: Distinguishes jobs that build different things.
     default: ci
 
 runs:
@@ -14,13 +14,15 @@ runs:
       run: |
         echo "home=${CARGO_HOME:-$HOME/.cargo}" >> "$GITHUB_OUTPUT"
         echo "version=$(rustc --version | cut -d' ' -f2)" >> "$GITHUB_OUTPUT"
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         key: ${{ runner.os }}-${{ inputs.key }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
+        # Since Cargo 1.100, `build` also holds what was in `.fingerprint` and `deps`.
         path: |
           ${{ steps.rust.outputs.home }}/registry
           target/*/.fingerprint
           target/*/build
           target/*/deps
+          target/tools/nextest
           target/wasm
           target/released/otterkeeper-*
