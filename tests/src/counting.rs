@@ -3,7 +3,8 @@
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::cell::Cell;
-use std::alloc::System;
+
+use mimalloc::MiMalloc;
 
 /// The functions of this module count only where this is the global allocator.
 pub struct Counting;
@@ -50,18 +51,18 @@ fn count(bytes: isize) {
     });
 }
 
-// SAFETY: all memory comes from the system's allocator, and the counters allocate nothing.
+// SAFETY: all memory comes from the server's allocator, and the counters allocate nothing.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size() as isize);
         let _ = ALLOCATIONS.try_with(|allocations| allocations.set(allocations.get() + 1));
         // SAFETY: the caller keeps the contract of `alloc`.
-        unsafe { System.alloc(layout) }
+        unsafe { MiMalloc.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, place: *mut u8, layout: Layout) {
         count(-(layout.size() as isize));
         // SAFETY: the caller keeps the contract of `dealloc`.
-        unsafe { System.dealloc(place, layout) }
+        unsafe { MiMalloc.dealloc(place, layout) }
     }
 }

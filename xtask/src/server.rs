@@ -1,5 +1,5 @@
-//! Builds the server. The package is always built alone, so that features of other packages, planted bugs above all,
-//! stay out.
+//! Builds the server. Our other packages are not selected, so that their features, planted bugs
+//! above all, stay out.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,9 @@ use crate::step::Step;
 
 /// A debug build that reads the draft page from disk.
 pub(crate) fn draft() -> Result<PathBuf> {
-    build("build the draft server", "fresh", "draft").run()?;
+    build("build the draft server", "fresh", "draft")
+        .args(&["-p=shared-features", "--bin=otterkeeper"])
+        .run()?;
     Ok(crate::target("fresh/otterkeeper"))
 }
 
