@@ -6,8 +6,7 @@
 
 mod search;
 
-use std::fs;
-use std::time::Instant;
+use std::{fs, thread};
 
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::play;
@@ -115,19 +114,23 @@ impl Moment {
 }
 
 fn explore_all(bounds: [Bound; 2]) {
-    for (moment, bound) in MOMENTS
-        .iter()
-        .flat_map(|it| bounds.map(|bound| (it, bound)))
-    {
-        let (begun, mut search) = (Instant::now(), Search::new(moment.requests));
+    thread::scope(|scope| {
+        for moment in &MOMENTS {
+            scope.spawn(move || explore(moment, bounds));
+        }
+    });
+}
+
+fn explore(moment: &Moment, bounds: [Bound; 2]) {
+    for bound in bounds {
+        let mut search = Search::new(moment.requests);
         let outcome = search.run(moment.start(None), bound);
         println!(
-            "* {}, {bound:?}: {} schedules, {} events, {} states, {:.1} s",
+            "* {}, {bound:?}: {} schedules, {} events, {} states",
             moment.script,
             search.schedules,
             search.events,
-            search.states.len(),
-            begun.elapsed().as_secs_f64()
+            search.states.len()
         );
         assert_eq!(outcome, Ok(()), "{}", moment.script);
     }
