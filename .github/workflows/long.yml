@@ -1,4 +1,4 @@
-# The suites that are too slow for every commit. With CI, they cover `cargo xtask test --long`.
+# The suites that are too slow for every commit. With CI, they cover `cargo xtask test long`.
 name: Long
 
 on:
@@ -34,4 +34,4 @@ jobs:
       - uses: ./.github/actions/cache
         with:
           key: ${{ matrix.suite }}
-      - run: cargo xtask test --${{ matrix.suite }}
+      - run: cargo xtask test ${{ matrix.suite }}

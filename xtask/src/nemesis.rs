@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use crate::test::{Kind, Report, Runner, nemesis_environment};
+use crate::test::{Kind, NEMESIS, Report, Runner, nemesis_environment};
 use crate::{install, page, server};
 
 #[derive(clap::Args)]
@@ -30,7 +30,7 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     let report = Report::default();
     let runner = Runner::build(&report)?;
     let (python, environment) = (install::python_with_kazoo()?, nemesis_environment()?);
-    runner.run(Kind::Processes, "nemesis", "test(/^nemesis::/)", |step| {
+    runner.run(&report, Kind::Processes, "nemesis", NEMESIS, |step| {
         let mut step = step
             .env("OTTERKEEPER_BIN", server)
             .env("OTTERKEEPER_PYTHON", python)
@@ -46,5 +46,5 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
         }
         step
     });
-    Ok(report.close())
+    Ok(report.close(None))
 }

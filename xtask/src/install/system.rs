@@ -1,6 +1,7 @@
 //! Programs that come from the system's package manager. They are found by what they do, not by
 //! package name, so it does not matter how they were installed.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::Command;
@@ -214,7 +215,9 @@ pub(super) fn faketime() -> Option<PathBuf> {
 /// Installs what is missing if this is root on a system with apt. Otherwise fails with a list of
 /// everything that is missing, and the command that installs it.
 pub(crate) fn require(needs: &[Need]) -> Result<()> {
-    let missing = || Vec::from_iter(needs.iter().copied().filter(|need| !(need.is_met)()));
+    // Several steps may need the same program.
+    let needs = BTreeMap::from_iter(needs.iter().map(|need| (need.name, *need)));
+    let missing = || Vec::from_iter(needs.values().copied().filter(|need| !(need.is_met)()));
     let mut unmet = missing();
     if !unmet.is_empty() && can_apt() {
         debian(&Manager::Apt.packages(&unmet))?;

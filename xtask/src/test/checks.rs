@@ -58,6 +58,12 @@ pub(super) const RELEASE: [Check; 2] = [("licences and sources", deny), ("action
 /// wherever they have moved since.
 const BEFORE_LINTERS: &str = "382689b";
 
+/// The names of all checks.
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    let all = [&[FORMAT, DOCUMENTATION][..], &LINTS, &TARGETS, &RELEASE].concat();
+    all.into_iter().map(|(name, _)| name)
+}
+
 pub(super) fn run(report: &Report, checks: &[Check]) {
     for (name, check) in checks {
         report.check(name, || check(name));

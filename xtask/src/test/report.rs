@@ -138,8 +138,24 @@ impl Report {
         self.prepare(run());
     }
 
-    /// Prints the slowest tests and steps, the failures and the totals.
-    pub(crate) fn close(self) -> ExitCode {
+    pub(super) fn has_failures(&self) -> bool {
+        !self.names(Verdict::Failed).is_empty()
+    }
+
+    /// Adds the results of another report.
+    pub(super) fn absorb(&self, other: &Self) {
+        let Results {
+            verdicts,
+            durations,
+        } = core::mem::take(&mut *other.results());
+        for (name, verdict) in verdicts {
+            self.enter(&name, verdict);
+        }
+        self.results().durations.extend(durations);
+    }
+
+    /// Prints the slowest tests and steps, the failures, the command to resume with, and the totals.
+    pub(crate) fn close(self, resume: Option<&str>) -> ExitCode {
         print_slowest("tests", self.results().durations.clone());
         print_slowest("steps", finished_steps());
         say(&format!("took {} s", self.started.elapsed().as_secs()));
@@ -149,6 +165,9 @@ impl Report {
         }
         if stopped() {
             say("INTERRUPTED: the tests that had not finished count as skipped");
+        }
+        if let Some(command) = resume {
+            say(&format!("to repeat what has not passed: {command}"));
         }
         say(&self.totals());
         if failures.is_empty() && !stopped() {

@@ -7,16 +7,21 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use super::junit;
 use super::report::{Case, Report, Verdict};
+use super::{filters, junit};
 use crate::step::Step;
 use crate::{install, server};
 
-/// Every step selects all packages: any other choice changes the features of dependencies and compiles them again.
-const WORKSPACE: &str = "--workspace";
-const CONFIG: &str = "--config=xtask/tests.toml";
-/// Cargo's arguments for the tests, and for whatever is to reuse their build.
-pub(super) const BUILD: [&str; 3] = [WORKSPACE, CONFIG, "--profile=fresh"];
+/// Cargo's arguments for the tests, and for whatever is to reuse their build. A narrower choice of
+/// packages would change the features of dependencies, and compile them again.
+const WORKSPACE: [&str; 2] = ["--workspace", "--config=xtask/tests.toml"];
+const PROFILE: &str = "--profile=fresh";
+/// The unit tests of these packages take minutes to compile, so only their own step builds them.
+const WITHOUT_MORE_UNIT: [&str; 3] = [
+    "--exclude=otterkeeper-sim",
+    "--exclude=otterkeeper-web",
+    "--exclude=otterkeeper-web-model",
+];
 /// Files that describe the workspace and the compiled tests. With them nextest does not call cargo,
 /// which would wait for any build that runs beside the tests.
 const METADATA: &str = "xtask/metadata.json";
@@ -29,47 +34,41 @@ pub(crate) enum Kind {
     Plain,
     /// Plain tests that run in the background.
     Simulation,
+    /// Like `Simulation`, with those that are ignored because they take long.
+    LongSimulation,
+    /// Ignored tests that call cargo.
+    Builds,
     /// Tests that start processes, even ignored ones. Their variables must point to what they need.
     Processes,
 }
 
-pub(crate) struct Runner<'a> {
+pub(crate) struct Runner {
     nextest: PathBuf,
     /// The debug server that is built with the tests. It serves the draft page.
     pub(super) server: PathBuf,
-    report: &'a Report,
 }
 
-impl<'a> Runner<'a> {
+impl Runner {
     /// Compiles the tests, and enters each in the report as skipped until it runs.
-    pub(crate) fn build(report: &'a Report) -> Result<Self> {
+    pub(crate) fn build(report: &Report) -> Result<Self> {
         let nextest = install::nextest()?;
         Step::cargo(
             "compile the tests",
             &["build", "--tests", "--bin=otterkeeper"],
         )
-        .args(&BUILD)
+        .args(&WORKSPACE)
+        .args(&WITHOUT_MORE_UNIT)
+        .args(&[PROFILE])
         .run()?;
         // Any other debug build of the server overwrites the original.
         let server = server::copy_to(&crate::target("fresh/otterkeeper"), &crate::target("xtask"))?;
-        let runner = Self {
-            nextest,
-            server,
-            report,
-        };
+        let runner = Self { nextest, server };
         let metadata = ["metadata", "--format-version=1", "--all-features"];
         save_json(Step::cargo("describe the workspace", &metadata), METADATA)?;
-        let binaries = Step::new("list the test binaries", &runner.nextest)
-            .args(&[
-                "nextest",
-                "list",
-                WORKSPACE,
-                CONFIG,
-                "--cargo-profile=fresh",
-                "--list-type=binaries-only",
-                "--message-format=json",
-            ])
-            .env("CARGO_TARGET_DIR", crate::root().join("target"));
+        let binaries = runner
+            .nextest_with_cargo("list the test binaries", "list")
+            .args(&WITHOUT_MORE_UNIT)
+            .args(&["--list-type=binaries-only", "--message-format=json"]);
         save_json(binaries, BINARIES)?;
         let list = runner
             .nextest("list the tests", "list")
@@ -83,6 +82,7 @@ impl<'a> Runner<'a> {
     /// Runs the tests that match `filter`, against the debug server unless `adjust` names another.
     pub(crate) fn run(
         &self,
+        report: &Report,
         kind: Kind,
         what: &str,
         filter: &str,
@@ -91,36 +91,68 @@ impl<'a> Runner<'a> {
         let (profile, ignored) = match kind {
             Kind::Plain => ("default", "default"),
             Kind::Simulation => ("simulations", "default"),
+            Kind::LongSimulation => ("simulations", "all"),
+            Kind::Builds => ("builds", "all"),
             Kind::Processes => ("processes", "all"),
         };
         let step = self
             .nextest(what, "run")
-            .args(&["--profile", profile, "--run-ignored", ignored, "-E", filter])
+            .args(&["--run-ignored", ignored, "-E", filter])
             .envs(std::env::current_exe().map(|program| ("XTASK", program)))
             .env("OTTERKEEPER_BIN", &self.server);
-        let results = crate::target(&format!("nextest/{profile}/junit.xml"));
-        // There is one only if nextest was run by hand.
-        let _ = fs::remove_file(&results);
-        self.report.tests(adjust(step), |_| junit::take(&results));
+        run_with_profile(report, adjust(step), profile);
+    }
+
+    /// Compiles and runs the unit tests that [`build`](Self::build) has left out.
+    pub(super) fn run_more_unit_tests(&self, report: &Report, what: &str) {
+        let step = self.nextest_with_cargo(what, "run");
+        run_with_profile(report, step.args(&["-E", filters::MORE_UNIT]), "builds");
     }
 
     /// nextest cannot run the examples in documentation.
-    pub(crate) fn run_doctests(&self) {
-        let step = Step::cargo(
-            "examples in documentation",
-            &["test", "--doc", "--no-fail-fast"],
-        );
-        self.report
-            .tests(step.args(&BUILD), |output| Ok(doctests(output)));
+    pub(super) fn run_doctests(&self, report: &Report, what: &str) {
+        let step = Step::cargo(what, &["test", "--doc", "--no-fail-fast", PROFILE]);
+        report.tests(step.args(&WORKSPACE), |output| Ok(doctests(output)));
     }
 
     fn nextest(&self, what: &str, verb: &str) -> Step {
-        Step::new(what, &self.nextest)
-            .args(&["nextest", verb])
+        self.command(what, verb)
             .args(&["--cargo-metadata".into(), crate::target(METADATA)])
             .args(&["--binaries-metadata".into(), crate::target(BINARIES)])
+    }
+
+    fn nextest_with_cargo(&self, what: &str, verb: &str) -> Step {
+        self.command(what, verb)
+            .args(&WORKSPACE)
+            .args(&["--tests", "--cargo-profile=fresh"])
+    }
+
+    fn command(&self, what: &str, verb: &str) -> Step {
+        Step::new(what, &self.nextest)
+            .args(&["nextest", verb])
             .env("CARGO_TARGET_DIR", crate::root().join("target"))
     }
+}
+
+fn run_with_profile(report: &Report, step: Step, profile: &str) {
+    let results = crate::target(&format!("nextest/{profile}/junit.xml"));
+    // There is one only if nextest was run by hand.
+    let _ = fs::remove_file(&results);
+    report.tests(step.args(&["--profile", profile]), |_| {
+        junit::take(&results)
+    });
+}
+
+/// Builds the Rust program of the getting-started guide.
+pub(super) fn sample() -> Result<PathBuf> {
+    Step::cargo(
+        "build the Rust sample",
+        &["build", "--example=getting_started"],
+    )
+    .args(&WORKSPACE)
+    .args(&[PROFILE])
+    .run()?;
+    Ok(crate::target("fresh/examples/getting_started"))
 }
 
 /// Saves the line of JSON that a step prints among its messages.

@@ -1,0 +1,68 @@
+//! Which Rust tests belong to which step, in nextest's filter language. The steps of the main suite
+//! take whatever no other step claims, so a new test always runs.
+
+/// Unit tests that only compute, and so can wait for CPU time as long as it takes.
+pub(super) const CORE_UNIT: &str = "package(/^otterkeeper-(protocol|node)$/)";
+/// The packages that only the step `more-unit` compiles the tests of.
+pub(super) const MORE_UNIT: &str = "package(/^otterkeeper-(sim|web|web-model)$/)";
+
+const SIMULATIONS: &str = "test(/^sim::/)";
+pub(super) const SWARM: &str = "test(/^sim::swarm::/)";
+pub(super) const LIVES: &str = "test(/^sim::life::/)";
+pub(super) const STRESS: &str = "test(/^sim::(fuzzing|linear|tree_size)::/)";
+pub(super) const PLANTED: &str = "test(/^sim::mutant::by_seed::/)";
+pub(super) const SEARCH: &str = "test(/^sim::explore::/)";
+pub(super) const DEEP_SEARCH: &str = "test(/^sim::explore::.*deeper/)";
+
+/// The modules that start servers, unless they need real ZooKeeper or compile for minutes.
+const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(sim|repo::tidy|\
+    released::(golden|program|runs|upgrade)|storage::(busy|crash)|zookeeper::java)::/))";
+
+pub(super) const PROGRAMS: &str = "test(/^released::program::/)";
+pub(crate) const NEMESIS: &str = "test(/^nemesis::/)";
+const RELEASES: &str = "test(/^released::(downgrade|mixed_versions|rolling|swap)::/)";
+pub(super) const ROLLOUT: &str = "test(/^released::.*last_release/)";
+pub(super) const PACKAGES: &str = "test(/^server::packages::/)";
+pub(super) const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
+pub(super) const SWAP: &str = "test(java_properties) | test(every_deployment)";
+
+/// The slowest tests with real servers. They need nothing beyond the main suite's programs.
+pub(super) const MORE_PROCESSES: &str = "test(/^(\
+    released::data|\
+    repo::documentation::(commands|runbooks)|\
+    server::(copies|snapshots)|\
+    storage::(memory|scrub)|\
+    zookeeper::(growing|migration|swap))::/)";
+
+/// Tests that need more than a debug server and kazoo.
+pub(super) const INTEGRATIONS: &str = "(package(otterkeeper-tests) & test(/^(\
+    security::kerberos|\
+    server::(faulty_host|monitoring|slow_members)|\
+    sim::wasm|\
+    zookeeper::(clickhouse::chdb|deployments))::/))";
+
+pub(super) fn unit() -> String {
+    format!("not ({CORE_UNIT} | {SIMULATIONS} | {SERVERS})")
+}
+
+pub(super) fn scripts() -> String {
+    format!(
+        "{SIMULATIONS} - ({SWARM} | {LIVES} | {STRESS} | {PLANTED} | {SEARCH} | {INTEGRATIONS})"
+    )
+}
+
+pub(super) fn processes() -> String {
+    format!(
+        "({}) - ({MORE_PROCESSES} | {NEMESIS} | {ROLLOUT} | {INTEGRATIONS})",
+        on_release_build()
+    )
+}
+
+/// All tests with real servers that CI runs.
+pub(super) fn on_release_build() -> String {
+    format!("({SERVERS} - ({RELEASES} | {PACKAGES})) | {ROLLOUT} | {INTEGRATIONS}")
+}
+
+pub(super) fn older_releases() -> String {
+    format!("{RELEASES} - {ROLLOUT}")
+}

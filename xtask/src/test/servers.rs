@@ -1,0 +1,119 @@
+//! The steps whose Rust tests start real servers.
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::builds::{Environment, nemesis_environment};
+use super::runner::Kind;
+use super::schedule::Run;
+use super::{filters, released};
+use crate::{dist, install, server, versus};
+
+pub(super) fn processes(run: &Run) -> Result<()> {
+    run_with(run, &filters::processes(), Vec::new())
+}
+
+pub(super) fn more_processes(run: &Run) -> Result<()> {
+    run_with(run, filters::MORE_PROCESSES, Vec::new())
+}
+
+pub(super) fn nemesis(run: &Run) -> Result<()> {
+    run_with(run, filters::NEMESIS, nemesis_environment()?)
+}
+
+pub(super) fn rollout(run: &Run) -> Result<()> {
+    let releases = run.builds.last_release()?.to_owned();
+    run_with(
+        run,
+        filters::ROLLOUT,
+        vec![("OTTERKEEPER_RELEASES", releases)],
+    )
+}
+
+pub(super) fn integrations(run: &Run) -> Result<()> {
+    run_with(run, filters::INTEGRATIONS, other_services(run)?)
+}
+
+pub(super) fn on_release_build(run: &Run) -> Result<()> {
+    let mut environment = other_services(run)?;
+    environment.extend([
+        ("OTTERKEEPER_BIN", release_server(run)?.to_owned()),
+        (
+            "OTTERKEEPER_RELEASES",
+            run.builds.last_release()?.to_owned(),
+        ),
+    ]);
+    run_with(run, &filters::on_release_build(), environment)
+}
+
+pub(super) fn older_releases(run: &Run) -> Result<()> {
+    let environment = vec![
+        ("OTTERKEEPER_BIN", release_server(run)?.to_owned()),
+        ("OTTERKEEPER_RELEASES", released::servers()?),
+        ("OTTERKEEPER_BAD_DISK", server::faulty_disk()?),
+    ];
+    run_with(run, &filters::older_releases(), environment)
+}
+
+pub(super) fn packages(run: &Run) -> Result<()> {
+    let server = release_server(run)?;
+    // Not `target/dist`, which holds the user's own packages.
+    let packages = crate::target("packages");
+    dist::pack(server, &packages)?;
+    let environment = vec![
+        ("OTTERKEEPER_BIN", server.to_owned()),
+        ("OTTERKEEPER_DIST", packages),
+    ];
+    run_with(run, filters::PACKAGES, environment)
+}
+
+/// ZooKeeper and Otterkeeper get the same requests.
+pub(super) fn against_zookeeper(run: &Run) -> Result<()> {
+    let server = release_server(run)?;
+    let others = versus::other_zookeepers()?.into_iter();
+    let others = Vec::from_iter(others.map(|(version, path)| format!("{version}={path}")));
+    let python = install::python_with_kazoo()?;
+    let zookeeper = versus::zookeeper()?;
+    run.long_tests(Kind::Processes, filters::ZOOKEEPER, |step| {
+        step.env("OTTERKEEPER_BIN", server)
+            .env("OTTERKEEPER_PYTHON", python)
+            .env("OTTERKEEPER_ZOOKEEPER", zookeeper)
+            .env("OTTERKEEPER_OTHER_ZOOKEEPERS", others.join(","))
+    })
+}
+
+/// Without Java, the same tests use what it was recorded to do.
+pub(super) fn swap(run: &Run) -> Result<()> {
+    let zookeeper = versus::zookeeper()?;
+    // The table finds 3.4.14 beside the newest version.
+    versus::other_zookeepers()?;
+    run_with(
+        run,
+        filters::SWAP,
+        vec![("OTTERKEEPER_ZOOKEEPER", zookeeper)],
+    )
+}
+
+fn run_with(run: &Run, filter: &str, environment: Environment) -> Result<()> {
+    let python = install::python_with_kazoo()?;
+    run.tests_with(Kind::Processes, filter, |step| {
+        step.env("OTTERKEEPER_PYTHON", python).envs(environment)
+    })
+}
+
+fn release_server<'a>(run: &Run<'a>) -> Result<&'a Path> {
+    Ok(&run.builds.release_build()?.server)
+}
+
+/// Builds and installs what the [integrations](filters::INTEGRATIONS) need.
+fn other_services(run: &Run) -> Result<Environment> {
+    let mut variables = vec![
+        ("OTTERKEEPER_DIGEST_WASM", run.builds.digest()?.to_owned()),
+        ("OTTERKEEPER_CHDB", install::python_with_chdb()?),
+        ("OTTERKEEPER_PROMETHEUS", install::prometheus()?),
+        ("OTTERKEEPER_FAKETIME", install::faketime()?),
+    ];
+    variables.extend(nemesis_environment()?);
+    Ok(variables)
+}
