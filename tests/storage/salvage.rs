@@ -141,14 +141,47 @@ fn lost_sectors_cost_exactly_what_the_report_says() {
     (30..40).for_each(|offset| flip(&snapshot, offset));
     assert_eq!(losses().0, lost);
 
-    // Even without the root and the sessions, the result can be imported.
+    // Even without the root and the sessions, an administrator can import the result.
     wipe_sector(&snapshot, 0);
     assert!(losses().1.contains("of /, which was recreated"));
-    let new = Cluster::start(1);
-    run(
-        &new,
-        0,
-        &format!("import {}", cluster.folder().join("saved.jsonl").display()),
-    );
+    let new = Cluster::start_with(1, &["--admin-token=known-to-administrators"]);
+    let file = cluster.folder().join("saved.jsonl").display().to_string();
+    let auth = "--auth=token:known-to-administrators";
+    run(&new, 0, &format!("import {file} {auth}"));
     run(&new, 0, "stat /165");
+    let refused = otterkeeper(&["create", "/intruder", "--server", &new.servers()]);
+    assert!(!refused.status.success(), "the recreated root is open");
+}
+
+#[test]
+fn an_end_that_cannot_be_proved_is_reported() {
+    let mut cluster = Cluster::start(1);
+    run(&cluster, 0, &format!("create /last {}", "x".repeat(20_000)));
+    let mut wire = Wire::session(&cluster.member(0).zk, 40_000);
+    wire.request(1, 1, &Jute::create("/very-last", &[b'y'; 20_000], 0).0);
+    assert_eq!(error_of(&wire.frame().unwrap()), Some(0));
+    cluster.stop(0);
+    let (log, put_back) = (
+        file_in(&cluster.data(0).join("log"), ".wal"),
+        cluster.copy(0),
+    );
+    let assert_uncertain = |cluster: &Cluster, znodes| {
+        let (is_complete, said, saved) = export(cluster);
+        assert!(!is_complete && saved.len() == znodes, "{said}");
+        assert!(said.contains("end of the log is not certain"), "{said}");
+    };
+
+    // The group that seals the log is readable, but no entry follows the gap.
+    let bytes = fs::read(&log).unwrap();
+    let last_write = bytes.windows(100).position(|it| it == [b'y'; 100]).unwrap();
+    wipe_sector(&log, last_write as u64 + 5_000);
+    assert_uncertain(&cluster, 1);
+
+    // After a crash, the mark may be older than the last write.
+    put_back();
+    cluster.run(0);
+    run(&cluster, 0, "stat /last");
+    cluster.kill(0);
+    flip(&log, last_write as u64);
+    assert_uncertain(&cluster, 2);
 }

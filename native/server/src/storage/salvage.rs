@@ -166,7 +166,7 @@ fn describe(losses: &Losses, missing: &mut Vec<String>) {
     }
     for path in &losses.placeholders {
         missing.push(format!(
-            "the data and ACL of {path}, which was recreated empty"
+            "the data and ACL of {path}, which was recreated empty, for a `lost-acl` user only"
         ));
     }
     missing.extend(

@@ -1,5 +1,7 @@
 //! A salvaged state differs from the real one only where its report says so.
 
+use alloc::collections::BTreeSet;
+
 use super::*;
 use crate::service::path;
 use crate::wire::snapshot::salvage::Salvage;
@@ -62,4 +64,27 @@ fn every_difference_after_a_lost_part_is_reported() {
         }
     }
     assert!(exact > reported && reported > 0, "{exact} {reported}");
+}
+
+#[test]
+fn a_recreated_parent_is_closed_although_all_survivors_are_open() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    for path in ["/parent", "/parent/child"] {
+        alone.send(conn, write(&format!("create {path}")));
+    }
+    let (_, frozen) = alone.node.view().frozen();
+    let mut recreated = BTreeSet::new();
+    for lost in 0..frozen.parts(1).count() {
+        let parts = frozen.parts(1).enumerate();
+        let salvage =
+            Salvage::of_snapshot(parts.map(|(at, (part, _))| (at != lost).then_some(part)));
+        let tree = salvage.machine.tree();
+        for path in salvage.losses.placeholders.iter().cloned() {
+            let acl = tree.acl(tree.get(&path).unwrap().open().0.acl).unwrap();
+            assert!(acl.iter().all(|it| it.id.starts_with("lost-acl")), "{path}");
+            recreated.insert(path);
+        }
+    }
+    assert!(recreated.contains("/") && recreated.contains("/parent"));
 }

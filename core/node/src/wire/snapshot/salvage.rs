@@ -38,7 +38,8 @@ pub struct Losses {
     pub ranges: Vec<[Option<String>; 2]>,
     /// How many znodes those are, if the snapshot's totals are readable.
     pub znodes: Option<u64>,
-    /// Lost znodes that were recreated empty, because they have children.
+    /// Lost znodes that were recreated empty, because they have children. Only the superuser has
+    /// access to them.
     pub placeholders: BTreeSet<String>,
     /// How many znodes have lost their ACL. Only the superuser has access to them.
     pub without_acl: u64,
@@ -129,9 +130,6 @@ impl Salvage {
 
     fn recreate_parents(&mut self) {
         let tree = &mut self.machine.tree;
-        let is_open = tree
-            .iter()
-            .all(|it| it.open().0.acl == 0 || path::is_system(&it.to_path()));
         let mut children = BTreeMap::<String, u32>::new();
         if tree.get("/").is_none() {
             children.insert("/".into(), 0);
@@ -149,11 +147,8 @@ impl Salvage {
             }
         }
         for (path, num_children) in children {
-            let acl = if is_open {
-                0
-            } else {
-                tree.acl_number(&nobody(0))
-            };
+            // Open children do not prove that their parent was open.
+            let acl = tree.acl_number(&nobody(0));
             let facts = Facts {
                 num_children,
                 acl,

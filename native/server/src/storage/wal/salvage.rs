@@ -19,13 +19,15 @@ use crate::storage::files::untouched::Untouched;
 #[derive(Default)]
 pub(in crate::storage) struct Remains {
     pub(in crate::storage) entries: BTreeMap<Index, Entry>,
-    /// Whether the mark proves that nothing was synced after the last readable group.
+    /// Whether it is certain that no entry was written after the last readable one.
     pub(in crate::storage) has_its_end: bool,
     pub(in crate::storage) notes: Vec<String>,
     state: State,
     end: Place,
     /// Whether something is unreadable since the last entry.
     follows_gap: bool,
+    /// Whether the last group is the one that a clean stop writes.
+    is_sealed: bool,
 }
 
 impl Remains {
@@ -35,7 +37,9 @@ impl Remains {
             let mut bytes = read_around_errors(&folder.join(segment_name(generation)))?;
             this.read_segment(&mut bytes, salt, generation);
         }
-        this.has_its_end = mark::read(&files, salt).is_some_and(|mark| this.end >= mark);
+        // Only a clean stop syncs the mark, and only a later entry shows what a gap has taken.
+        let reaches_mark = mark::read(&files, salt).is_some_and(|mark| this.end >= mark);
+        this.has_its_end = reaches_mark && this.is_sealed && !this.follows_gap;
         Ok(this)
     }
 
@@ -59,6 +63,7 @@ impl Remains {
                 ));
             }
             let Some(group) = layout::read_group(&bytes[at..], salt, generation) else {
+                self.is_sealed &= !layout::claims_generation(&bytes[at..], generation);
                 at += SECTOR;
                 continue;
             };
@@ -68,8 +73,12 @@ impl Remains {
                 self.notes
                     .push(format!("the log has a gap before byte {at} of log/{name}"));
             }
-            for record in layout::read_records(&Bytes::copy_from_slice(group.records)).flatten() {
-                self.add(record);
+            self.is_sealed = group.records.is_empty();
+            for record in layout::read_records(&Bytes::copy_from_slice(group.records)) {
+                match record {
+                    Some(record) => self.add(record),
+                    None => self.follows_gap = true,
+                }
             }
             at += group.padded;
             self.end = Place {
