@@ -3,7 +3,8 @@
 mod backups;
 mod busy;
 mod crash;
-mod lost_log;
+mod device;
+pub(crate) mod lost_log;
 pub(crate) mod memory;
 mod recover;
 mod salvage;

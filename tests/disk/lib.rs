@@ -2,8 +2,9 @@
 //! library calls the functions here instead of those of the C library. The file that
 //! `OTTERKEEPER_DISK` names says what its disk does meanwhile: `slow 50` for syncs that take 50 ms
 //! longer, `hung` for syncs that wait until the file changes, `hung-data` for the same with
-//! `fdatasync` only, `lies` for syncs that do nothing, `full`, or `fails`; anything else means a
-//! healthy disk.
+//! `fdatasync` only, `lies` for syncs that do nothing, `full`, `fails`, `fails-in NAME...`
+//! for writes that fail in folders with these names, or `bad-block INODE OFFSET` for a byte that
+//! `pread` cannot read; anything else means a healthy disk.
 //!
 //! With `OTTERKEEPER_UNSYNCED`, that folder records what a power cut could take (`unsynced`).
 //! `OTTERKEEPER_SYNC_US` adds a fixed latency to each sync, and costs a benchmark nothing else.
@@ -11,10 +12,11 @@
 
 mod unsynced;
 
+use core::ops::Range;
 use core::time::Duration;
 use std::env;
 use std::ffi::OsString;
-use std::fs::read_to_string;
+use std::fs::{read_link, read_to_string};
 use std::sync::LazyLock;
 use std::thread::sleep;
 
@@ -35,10 +37,30 @@ fn state() -> String {
         .unwrap_or_default()
 }
 
-fn while_writing() -> Fault {
+fn while_writing(file: c_int) -> Fault {
+    let is_in = |folders: &str| {
+        let path = read_link(format!("/proc/self/fd/{file}")).unwrap_or_default();
+        let parent = path.parent().unwrap_or(&path);
+        folders.split(' ').any(|it| parent.ends_with(it))
+    };
     match state().trim() {
         "full" => Err(libc::ENOSPC),
         "fails" => Err(libc::EIO),
+        state if state.strip_prefix("fails-in ").is_some_and(is_in) => Err(libc::EIO),
+        _ => Ok(()),
+    }
+}
+
+fn while_reading(file: c_int, bytes: Range<u64>) -> Fault {
+    let state = state();
+    let block = state.trim().strip_prefix("bad-block ");
+    match block.and_then(|it| it.split_once(' ')) {
+        Some((inode, offset))
+            if inode.parse() == Ok(describe(file).st_ino)
+                && offset.parse::<u64>().is_ok_and(|it| bytes.contains(&it)) =>
+        {
+            Err(libc::EIO)
+        }
         _ => Ok(()),
     }
 }
@@ -88,15 +110,18 @@ pub unsafe extern "C" fn fdatasync(file: c_int) -> c_int {
     sync(libc::SYS_fdatasync, file, &["hung", "hung-data"])
 }
 
-/// Sockets and pipes have no disk.
-fn is_on_disk(file: c_int) -> bool {
+fn describe(file: c_int) -> libc::stat {
     // SAFETY: zeroes are a valid description, and the call writes nothing else.
-    let kind = unsafe {
+    unsafe {
         let mut described: libc::stat = core::mem::zeroed();
         libc::fstat(file, &raw mut described);
-        described.st_mode & libc::S_IFMT
-    };
-    kind == libc::S_IFREG
+        described
+    }
+}
+
+/// Sockets and pipes have no disk.
+fn is_on_disk(file: c_int) -> bool {
+    describe(file).st_mode & libc::S_IFMT == libc::S_IFREG
 }
 
 /// # Safety
@@ -104,7 +129,7 @@ fn is_on_disk(file: c_int) -> bool {
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn write(file: c_int, bytes: *const c_void, count: size_t) -> ssize_t {
     let fault = if SWITCH.is_some() && is_on_disk(file) {
-        while_writing()
+        while_writing(file)
     } else {
         Ok(())
     };
@@ -123,9 +148,26 @@ pub unsafe extern "C" fn pwrite64(
     count: size_t,
     offset: off64_t,
 ) -> ssize_t {
-    answer(while_writing(), || {
+    answer(while_writing(file), || {
         unsynced::note(file, offset.cast_unsigned(), count);
         // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
         unsafe { libc::syscall(libc::SYS_pwrite64, file, bytes, count, offset) }
+    }) as ssize_t
+}
+
+/// # Safety
+/// As for the function of this name in the C library.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn pread64(
+    file: c_int,
+    bytes: *mut c_void,
+    count: size_t,
+    offset: off64_t,
+) -> ssize_t {
+    let start = offset.cast_unsigned();
+    let fault = while_reading(file, start..start.saturating_add(count as u64));
+    // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
+    answer(fault, || unsafe {
+        libc::syscall(libc::SYS_pread64, file, bytes, count, offset)
     }) as ssize_t
 }

@@ -1,5 +1,7 @@
 //! The promises to clients hold on a host whose disk is full or whose clock is wrong.
 
+mod repairs;
+
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
 
 use super::promises::readiness;

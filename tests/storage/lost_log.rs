@@ -25,7 +25,7 @@ fn segment(log: &Path, generation: u64) -> PathBuf {
 
 /// Starts the member twice, as a service manager would. It must name the cause and the remedy both times.
 #[track_caller]
-fn assert_refused(cluster: &mut Cluster, cause: &str) {
+pub(crate) fn assert_refused(cluster: &mut Cluster, cause: &str) {
     for _ in 0..2 {
         let before = cluster.log(0).len();
         cluster.run(0);

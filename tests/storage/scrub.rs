@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::thread::sleep;
 
+use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, metric, skip, wait_until};
 
 /// The first file in a folder whose name ends like this.
@@ -28,7 +29,13 @@ pub(crate) fn flip(path: &Path, offset: u64) {
 
 /// Waits until a member has found this much damage of a kind, and has repaired it or not.
 #[track_caller]
-fn wait_for_finding(cluster: &Cluster, number: usize, what: &str, count: u64, is_open: bool) {
+pub(crate) fn wait_for_finding(
+    cluster: &Cluster,
+    number: usize,
+    what: &str,
+    count: u64,
+    is_open: bool,
+) {
     let read = |name| {
         metric(
             &cluster.member(number).http,
@@ -66,6 +73,38 @@ fn each_kind_of_file_is_repaired_on_all_members_at_once() {
     cluster.run_all();
     for number in 0..3 {
         assert!(cluster.command(number, "get /kept").contains("precious"));
+    }
+}
+
+#[test]
+fn a_log_that_is_written_recycled_and_compacted_raises_no_alarm() {
+    let cluster = Cluster::start_with(
+        1,
+        &[
+            "--scrub-interval=1ms",
+            "--compact-bytes=2000000",
+            "--keep-bytes=0",
+        ],
+    );
+    let (mut wire, log) = (
+        Wire::session(&cluster.member(0).zk, 40_000),
+        cluster.data(0).join("log"),
+    );
+    let create = Jute::create("/big", &[7; 500_000], 0).0;
+    for _ in 0..110 {
+        // All but the first fail, but only after they have passed through the log.
+        wire.request(1, 1, &create);
+        wire.frame().unwrap();
+    }
+    file_in(&log, "5.wal");
+    // A real finding shows that a whole pass has ended since.
+    for count in 1..=2 {
+        flip(&cluster.data(0).join("identity"), 20);
+        wait_for_finding(&cluster, 0, "identity", count, false);
+    }
+    for what in ["log", "mark", "snapshot"] {
+        let name = format!("damage_found_total{{what=\"{what}\"}}");
+        assert_eq!(metric(&cluster.member(0).http, &name), Some(0), "{what}");
     }
 }
 

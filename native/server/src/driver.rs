@@ -79,6 +79,8 @@ pub struct Driver<S, N> {
     /// The last write and the last snapshot part that the node knows to be durable.
     written: WriteId,
     saved: SaveId,
+    /// The last snapshot part that the node knows to be lost.
+    discarded: SaveId,
     /// The last entries of writes that are not committed, and when they were written.
     uncommitted: VecDeque<(Index, Instant)>,
     /// The commit index after the last step.
@@ -117,6 +119,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             builder,
             written: WriteId(0),
             saved: SaveId(0),
+            discarded: SaveId(0),
             uncommitted: VecDeque::new(),
             commit,
             leaderless: Some(Instant::now()),
@@ -212,6 +215,11 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         if self.saved < saved {
             self.saved = saved;
             self.inputs.push(NodeInput::Saved(saved));
+        }
+        let discarded = shared.disk.last_discarded();
+        if discarded > self.discarded {
+            self.discarded = discarded;
+            self.inputs.push(NodeInput::SaveFailed(discarded));
         }
         let mut queues = shared.queues.borrow_mut();
         let peers = queues.peers.len().min(INPUTS_PER_STEP);

@@ -14,6 +14,7 @@ pub(crate) mod memory;
 pub mod open_files;
 pub(crate) mod service_manager;
 pub mod text_file;
+pub(crate) mod uncached;
 
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -28,18 +29,6 @@ use nix::unistd::{SysconfVar, geteuid, setgid, setuid, sysconf};
 pub(crate) fn lower_priority() {
     #[cfg(target_os = "linux")]
     let _ = rustix::process::setpriority_process(None, 10);
-}
-
-/// Makes the next reads of these bytes come from the disk. Only Linux can do that.
-#[cfg_attr(not(target_os = "linux"), expect(unused_variables))]
-pub(crate) fn evict_from_cache(file: &std::fs::File, bytes: core::ops::Range<u64>) {
-    #[cfg(target_os = "linux")]
-    let _ = nix::fcntl::posix_fadvise(
-        file,
-        bytes.start as libc::off_t,
-        (bytes.end - bytes.start) as libc::off_t,
-        nix::fcntl::PosixFadviseAdvice::POSIX_FADV_DONTNEED,
-    );
 }
 
 /// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the

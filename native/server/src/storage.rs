@@ -4,7 +4,7 @@ mod bit_flip;
 pub mod export_format;
 pub mod files;
 pub mod identity;
-mod markers;
+pub(crate) mod markers;
 pub mod new_cluster;
 pub(crate) mod record;
 pub mod salvage;

@@ -1,7 +1,7 @@
 //! A bit flips in the log of a running member. Either it does no harm, or the scrubber finds it and
 //! frees its segment, which loses nothing even if the power fails meanwhile.
 
-use std::io::{self, Cursor};
+use std::io::{self, Cursor, Read};
 
 use otterkeeper::files::{File, Files};
 use otterkeeper_server::storage::scrub::{Extent, abandon_segment};
@@ -25,7 +25,7 @@ fn scan(wal: &Wal<Disk>, disk: &Disk) -> Option<u64> {
         let file = disk.open(name)?;
         Ok((Cursor::new(file.read_all()?), file.length()?))
     };
-    Some(Extent::of(wal).scan(open)?.generation)
+    Some(Extent::of(wal).scan(open).last()?.generation)
 }
 
 /// What the scrubber does, with a snapshot up to a new entry.
@@ -138,4 +138,56 @@ fn freed_segments_may_be_missing_or_hold_anything() {
         member.open().unwrap();
     }
     assert!(ruined > 50, "{ruined}");
+}
+
+/// Fails like a bad block.
+struct BadBlock;
+
+impl Read for BadBlock {
+    fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+        Err(io::Error::other("bad block"))
+    }
+}
+
+#[test]
+fn the_last_byte_of_each_segment_that_a_start_reads_is_scanned() {
+    for seed in 0..20 {
+        let (member, mut wal) = running(seed);
+        wal.prepare(|work| work());
+        for bad in segments(&member.log) {
+            let open = |name: &str, _| {
+                let file = member.log.open(name)?;
+                let (bytes, length) = (Cursor::new(file.read_all()?), file.length()?);
+                let reader: Box<dyn Read> = if name == bad {
+                    Box::new(bytes.take(length - 1).chain(BadBlock))
+                } else {
+                    Box::new(bytes)
+                };
+                Ok((reader, length))
+            };
+            let extent = Extent::of(&wal);
+            let generation = u64::from_str_radix(&bad[..16], 16).unwrap();
+            let found = extent.scan(open).pop().map(|it| it.generation);
+            let expected = extent.includes(generation).then_some(generation);
+            assert_eq!(found, expected, "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn a_crash_while_the_spare_segment_is_replaced_loses_nothing() {
+    for stop in 0..10 {
+        let (mut member, mut wal) = running(stop);
+        wal.prepare(|work| work());
+        let name = segments(&member.log).pop().unwrap();
+        let spare = u64::from_str_radix(&name[..16], 16).unwrap();
+        member.log.stop_after(stop);
+        assert_eq!(abandon_segment(&mut wal, spare).unwrap(), stop > 0);
+        assert_eq!(segments(&member.log).contains(&name), stop == 0);
+        wal.prepare(|work| work());
+        assert!(member.log.has_failed() || segments(&member.log).contains(&name));
+        member.crash();
+        let (_, found) = Wal::open(member.log.clone(), SALT, SEGMENT_BYTES).unwrap();
+        assert_nothing_is_lost(&member, &found);
+    }
 }

@@ -77,7 +77,8 @@ impl Node {
                 self.clients.limit_tree(tree_bytes);
                 self.snapshots.budget = log_bytes;
             }
-            NodeInput::RewriteSnapshot => self.snapshots.must_rewrite = true,
+            NodeInput::RewriteSnapshot => self.snapshots.rewrite(),
+            NodeInput::SaveFailed(id) => self.snapshots.save_failed(id, replica),
             NodeInput::OldCopy => replica.barred = Some(Outage::OldCopy),
             NodeInput::Yield => replica.barred = Some(Outage::Yielded),
             NodeInput::PeerPromise { peer, length } => {

@@ -217,6 +217,10 @@ pub enum NodeInput {
     /// This replica has forgotten entries that it acknowledged. It ignores its peers from now on,
     /// and serves no clients.
     OldCopy,
+    /// This part could not be saved, so its snapshot is lost. The driver discards the later parts
+    /// of that snapshot, and reports them in the same way. The node keeps its log, and waits for a
+    /// minute or for `RewriteSnapshot` before it takes another snapshot.
+    SaveFailed(SaveId),
 }
 
 impl NodeInput {

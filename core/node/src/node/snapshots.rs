@@ -36,8 +36,8 @@ const DROP_PAGES: usize = 512;
 const DROP_EVERY: Span = Span::from_ms(1);
 /// A pull that brought nothing for this many retries gives way to a newer offer.
 const STALLED_RETRIES: u32 = 4;
-/// Time between two attempts to save a state that does not match its digest.
-const MISMATCH_PAUSE: Span = Span::from_ms(60_000);
+/// Time before the next snapshot, if one did not match its digest or could not be saved.
+const FAILURE_PAUSE: Span = Span::from_ms(60_000);
 
 /// The snapshots in memory, and those on their way to the disk.
 #[derive(Clone)]
@@ -65,8 +65,8 @@ pub(super) struct Snapshots {
     pub(super) budget: u64,
     /// When the log last had room, or the disk last reported a part.
     progressed_at: Time,
-    pub(super) must_rewrite: bool,
-    /// After a mismatch, no snapshot is taken before this time.
+    must_rewrite: bool,
+    /// After a mismatch or a failed save, no snapshot is taken before this time.
     retry_at: Time,
     pub(super) health: SnapshotHealth,
 }
@@ -76,6 +76,8 @@ pub(super) struct Snapshots {
 pub struct SnapshotHealth {
     /// How many sound snapshots it has saved.
     pub saved: u64,
+    /// How many snapshots it has given up because the disk could not store them.
+    pub failures: u64,
     /// The entry at which its own state did not match, unless a later snapshot did.
     pub mismatch: Option<Index>,
     /// How many snapshots of leaders it has rejected.
@@ -316,7 +318,7 @@ impl Snapshots {
         if checker.add(&bytes).is_err() || next.is_none() && checker.check_totals().is_err() {
             // Without its last part the file replaces nothing, so a restart finds sound data.
             self.health.mismatch = Some(taking.frozen.meta.last.index);
-            self.retry_at = replica.now + MISMATCH_PAUSE;
+            self.retry_at = replica.now + FAILURE_PAUSE;
             self.must_rewrite = true;
             return self.stop_taking();
         }
@@ -363,6 +365,30 @@ impl Snapshots {
         {
             receiving.state = Incoming::Installing(mem::replace(rebuild, Box::new(Rebuild::new())));
             replica.raft.install(receiving.meta.clone(), effects);
+        }
+    }
+
+    /// The disk has lost the snapshot that has the part `id`.
+    pub(super) fn save_failed(&mut self, id: SaveId, replica: &Replica) {
+        self.saved = self.saved.max(id.min(self.issued));
+        // The part may be of a snapshot that was given up before the present one began.
+        let includes = |last: SaveId, parts: u32| parts > 0 && id.0 > last.0 - u64::from(parts);
+        if (self.taking.as_ref()).is_some_and(|it| includes(it.id, it.number)) {
+            self.stop_taking();
+        } else if (self.receiving.as_ref()).is_some_and(|it| includes(it.id, it.number)) {
+            self.stop_receiving();
+        } else {
+            return;
+        }
+        self.health.failures += 1;
+        self.retry_at = replica.now + FAILURE_PAUSE;
+    }
+
+    /// Asks for a snapshot even if nothing has changed. The driver paces such attempts itself.
+    pub(super) const fn rewrite(&mut self) {
+        self.must_rewrite = true;
+        if self.health.mismatch.is_none() {
+            self.retry_at = Time(0);
         }
     }
 

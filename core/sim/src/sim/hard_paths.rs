@@ -46,6 +46,7 @@ hard_paths! {
     leaders_changed_while_pulling_a_snapshot,
     /// When a paced snapshot was installed, the leader's log no longer continued it.
     paced_snapshots_overtaken_by_the_log,
+    failed_saves_during_a_repair,
 }
 
 /// What a member's process was in the middle of after its last step.
@@ -103,6 +104,12 @@ impl Sim {
             },
             _ => {}
         }
+    }
+
+    /// A member's disk has lost a snapshot.
+    pub(super) fn trail_failed_save(&mut self, id: NodeId) {
+        let trail = self.members[place_of(id)].trail;
+        self.hard_paths.failed_saves_during_a_repair += u64::from(trail.is_shipped);
     }
 
     /// A member's process has ended, and its disk holds what survived.

@@ -29,7 +29,7 @@ pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
 
 use self::ambush::Ambush;
 use self::heal::heal;
-use self::ordeal::Ordeal;
+use self::ordeal::{Ordeal, OrdealKind};
 use self::reached::count;
 use super::hash::mix;
 use super::operator::OLD_LEVEL;
@@ -197,8 +197,13 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         .or_else(|| heal(&mut sim, &mut gathered));
     gathered.reached.close(&sim);
     let forgotten = sim.forgotten();
-    if failure.is_none() && options.profile != Profile::Calm && rng.chance(500) {
-        failure = Ordeal::run(&mut sim, &mut gathered, rng, None, &mut plan);
+    if failure.is_none() && options.profile != Profile::Calm {
+        if rng.chance(500) {
+            failure = Ordeal::run(&mut sim, &mut gathered, rng, None, &mut plan);
+        } else if rng.chance(200) {
+            let kind = Some(OrdealKind::FailedRepair);
+            failure = Ordeal::run(&mut sim, &mut gathered, rng, kind, &mut plan);
+        }
     }
     let is_usual = options.profile == Profile::Mixed && options.planted.is_none_or(needs_load);
     if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {

@@ -1,6 +1,7 @@
 //! Two threads that write the log and the snapshots, so that votes and entries never wait for a snapshot.
 //! Each thread takes everything that is queued, makes it durable with one sync, and reports the highest
 //! number. An error is reported once and ends the thread, because a failed sync must not be repeated.
+//! The exception is a snapshot that repairs a damaged file: it is discarded, and begun anew later.
 
 use core::panic::AssertUnwindSafe;
 use core::time::Duration;
@@ -37,8 +38,8 @@ pub struct Disk {
 
 enum LogJob {
     Write(WriteId, Records),
-    /// Abandons a damaged segment, if one is given, and reports what is left.
-    Inspect(Option<u64>, oneshot::Sender<Extent>),
+    Inspect(oneshot::Sender<Extent>),
+    Abandon(u64, oneshot::Sender<bool>),
 }
 
 /// The scrubber's access to the log. Its calls return `None` once the log has failed.
@@ -46,18 +47,16 @@ pub(crate) struct LogInspector(Arc<Queue<LogJob>>);
 
 impl LogInspector {
     pub(crate) async fn extent(&self) -> Option<Extent> {
-        self.ask(None).await
-    }
-
-    /// See [`abandon_segment`]. Returns whether the segment is free.
-    pub(crate) async fn abandon(&self, generation: u64) -> Option<bool> {
-        Some(!self.ask(Some(generation)).await?.includes(generation))
-    }
-
-    async fn ask(&self, damaged: Option<u64>) -> Option<Extent> {
         let (sender, extent) = oneshot::channel();
-        self.0.push([LogJob::Inspect(damaged, sender)]);
+        self.0.push([LogJob::Inspect(sender)]);
         extent.await.ok()
+    }
+
+    /// See [`abandon_segment`].
+    pub(crate) async fn abandon(&self, generation: u64) -> Option<bool> {
+        let (sender, is_gone) = oneshot::channel();
+        self.0.push([LogJob::Abandon(generation, sender)]);
+        is_gone.await.ok()
     }
 }
 
@@ -161,7 +160,12 @@ fn write_log<F: Files>(
         for job in jobs.drain(..) {
             match job {
                 LogJob::Write(id, records) => batch.push((id, records)),
-                LogJob::Inspect(damaged, reply) => drop(reply.send(inspect(&mut wal, damaged)?)),
+                LogJob::Inspect(reply) => {
+                    let _ = reply.send(inspect(&mut wal));
+                }
+                LogJob::Abandon(generation, reply) => {
+                    let _ = reply.send(abandon_segment(&mut wal, generation)?);
+                }
             }
         }
         let last = batch.last().map(|(id, _)| *id);
@@ -187,15 +191,12 @@ fn write_log<F: Files>(
     wal.seal()
 }
 
-fn inspect<F: Files>(wal: &mut Wal<F>, damaged: Option<u64>) -> io::Result<Extent> {
+fn inspect<F: Files>(wal: &mut Wal<F>) -> Extent {
     if mend_spare_files(wal) {
         Damage::Mark.found("log/synced.mark cannot be read");
         Damage::Mark.repaired();
     }
-    if let Some(generation) = damaged {
-        abandon_segment(wal, generation)?;
-    }
-    Ok(Extent::of(wal))
+    Extent::of(wal)
 }
 
 /// Followers and clients wait for each write, so a slow disk is what makes a server slow.
@@ -212,7 +213,7 @@ fn write_snapshots<F: Files>(
     queue: &Queue<Job>,
     signals: &DiskStatus,
 ) -> io::Result<()> {
-    let (mut batch, mut begun) = (Vec::new(), None);
+    let (mut batch, mut begun, mut is_discarding) = (Vec::new(), None, false);
     while queue.take(&mut batch) {
         let (mut last, mut is_whole) = (None, false);
         for job in batch.drain(..) {
@@ -220,22 +221,51 @@ fn write_snapshots<F: Files>(
                 Job::Save(id, part) => {
                     if part.number == 0 {
                         begun = Some(Instant::now());
+                        is_discarding = false;
                     }
-                    is_whole |= part.last;
-                    snapshots.save(&part)?;
-                    last = Some(id);
+                    if !is_discarding && let Err(error) = snapshots.save(&part) {
+                        tolerate_during_repair(error)?;
+                        snapshots.discard();
+                        is_discarding = true;
+                    }
+                    if is_discarding {
+                        signals.discarded(id);
+                        last = None;
+                    } else {
+                        is_whole |= part.last;
+                        last = Some(id);
+                    }
                 }
-                Job::InForce(last) => snapshots.in_force(last)?,
+                // A start deletes whatever is left behind.
+                Job::InForce(last) => snapshots.in_force(last).or_else(tolerate_during_repair)?,
             }
         }
-        snapshots.sync()?;
-        if let Some(last) = last {
-            signals.saved(last);
+        let Some(last) = last else { continue };
+        if let Err(error) = snapshots.sync() {
+            tolerate_during_repair(error)?;
+            snapshots.discard();
+            is_discarding = true;
+            signals.discarded(last);
+            continue;
         }
+        signals.saved(last);
         if let Some(begun) = begun.take_if(|_| is_whole) {
             SNAPSHOTS.add(begun.elapsed());
         }
     }
+    Ok(())
+}
+
+/// While a file is damaged, every snapshot is a repair, and this process may hold the last good
+/// copy of the data. An unfinished snapshot has promised nothing, so the process can continue.
+fn tolerate_during_repair(error: io::Error) -> io::Result<()> {
+    if !Damage::is_repairing() {
+        return Err(error);
+    }
+    tracing::warn!(
+        "writing to the snapshots failed during a repair ({error}); this member keeps running and \
+         will try again. Do not restart it: run `otterkeeper backup`, and check the disk"
+    );
     Ok(())
 }
 

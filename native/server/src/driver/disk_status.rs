@@ -10,6 +10,7 @@ use tokio::sync::Notify;
 pub struct DiskStatus {
     written: AtomicU64,
     saved: AtomicU64,
+    discarded: AtomicU64,
     failed: AtomicBool,
     failure: std::sync::Mutex<String>,
     /// Wakes the driver, for reports of the disk and for whatever else waits for a step.
@@ -26,6 +27,12 @@ impl DiskStatus {
     /// Reports all snapshot parts up to this one as durable.
     pub fn saved(&self, id: SaveId) {
         self.saved.store(id.0, Ordering::Release);
+        self.bell.notify_one();
+    }
+
+    /// Reports that this part was not saved, and that its snapshot is lost.
+    pub(super) fn discarded(&self, id: SaveId) {
+        self.discarded.store(id.0, Ordering::Release);
         self.bell.notify_one();
     }
 
@@ -47,6 +54,11 @@ impl DiskStatus {
     /// The last durable part of a snapshot.
     pub(super) fn last_saved(&self) -> SaveId {
         SaveId(self.saved.load(Ordering::Acquire))
+    }
+
+    /// The last part of a snapshot that was not saved.
+    pub(super) fn last_discarded(&self) -> SaveId {
+        SaveId(self.discarded.load(Ordering::Acquire))
     }
 
     /// The sentence with which the process must stop, if the disk failed.

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
 
+use crate::os::uncached;
 use crate::telemetry::incidents::{Incident, note};
 
 /// How often an operation is tried again that lacked room or a descriptor, with a pause before each attempt.
@@ -34,6 +35,11 @@ pub trait Files: Clone + Send + 'static {
     fn remove(&self, name: &str) -> io::Result<()>;
     /// Makes created, renamed and deleted names durable.
     fn sync_names(&self) -> io::Result<()>;
+    /// The contents of a small file, from the device instead of a cache if that is possible.
+    #[doc(hidden)]
+    fn read_uncached(&self, name: &str) -> io::Result<Vec<u8>> {
+        self.open(name)?.read_all()
+    }
     /// Whether what lacks room is tried again until there is some, and not just for some seconds.
     fn waits_for_room(&self) -> bool {
         false
@@ -101,6 +107,14 @@ pub(crate) fn is_full(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+    )
+}
+
+/// Whether the device or the file system cannot deliver what it has stored.
+pub(crate) fn is_bad_block(error: &io::Error) -> bool {
+    matches!(
+        error.raw_os_error(),
+        Some(libc::EIO | libc::ENODATA | libc::EBADMSG | libc::EILSEQ)
     )
 }
 
@@ -187,6 +201,10 @@ impl Files for Dir {
             .read(true)
             .write(true)
             .open(self.path.join(name))
+    }
+
+    fn read_uncached(&self, name: &str) -> io::Result<Vec<u8>> {
+        uncached::read(&self.path.join(name))
     }
 
     fn create(&self, name: &str) -> io::Result<fs::File> {

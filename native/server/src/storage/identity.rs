@@ -336,10 +336,7 @@ impl DataDir {
 
     /// Whether the file `identity` has these contents, and whether it has a checksum.
     pub(crate) fn compare(&self, identity: &Identity) -> io::Result<(bool, bool)> {
-        let mut bytes = Vec::new();
-        let mut file = File::open(self.path.join("identity"))?;
-        crate::os::evict_from_cache(&file, 0..file.metadata()?.len());
-        file.read_to_end(&mut bytes)?;
+        let bytes = crate::os::uncached::read(&self.path.join("identity"))?;
         let is_equal = Identity::parse(&bytes).is_ok_and(|it| it == *identity);
         Ok((is_equal, checksum::matches(&bytes).is_some()))
     }

@@ -10,7 +10,9 @@ use otterkeeper_node::lifecycle::{History, Origin};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::files::is_bad_block;
 use super::identity::{UNFINISHED, of_file, put};
+use crate::os::uncached;
 
 /// Lists the servers that a provisional cluster waits for.
 const PROVISIONAL: &str = "provisional";
@@ -65,6 +67,24 @@ pub(super) fn write(path: &Path, history: Option<&History>) -> io::Result<()> {
     )
 }
 
+/// Rewrites a marker that would keep the server from starting. Returns its name and the outcome.
+pub(crate) fn mend(path: &Path, history: &History) -> Option<(&'static str, io::Result<()>)> {
+    let ports = history.mirror.as_ref().map(|it| &it.ports);
+    mend_one(path, FILES, history.files.as_ref()).or_else(|| mend_one(path, PORTS, ports))
+}
+
+fn mend_one<T: Serialize + DeserializeOwned>(
+    path: &Path,
+    name: &'static str,
+    value: Option<&T>,
+) -> Option<(&'static str, io::Result<()>)> {
+    let is_damaged = match uncached::read(&path.join(name)) {
+        Ok(bytes) => serde_json::from_slice::<T>(&bytes).is_err(),
+        Err(error) => is_bad_block(&error),
+    };
+    is_damaged.then(|| (name, set(path, name, value)))
+}
+
 fn get<T: DeserializeOwned>(path: &Path, name: &str) -> io::Result<Option<T>> {
     let read = || match fs::read(path.join(name)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -80,5 +100,22 @@ fn set(path: &Path, name: &str, value: Option<impl Serialize>) -> io::Result<()>
     match fs::remove_file(path.join(name)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed.and_then(|()| File::open(path)?.sync_all()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_damaged_marker_is_rewritten() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, ports) = (folder.path(), vec![2181_u16]);
+        let mend = || mend_one(path, PORTS, Some(&ports));
+        assert!(mend().is_none());
+        fs::write(path.join(PORTS), "[2181}").unwrap();
+        assert!(matches!(mend(), Some((PORTS, Ok(())))));
+        assert_eq!(get::<Vec<u16>>(path, PORTS).unwrap().as_ref(), Some(&ports));
+        assert!(mend().is_none());
     }
 }

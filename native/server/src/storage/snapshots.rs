@@ -15,7 +15,7 @@ use otterkeeper_node::node::{SavePart, SnapshotImage};
 use otterkeeper_node::raft::message::SnapshotMeta;
 
 use self::file::{Encoder, Flaw, Reader};
-use super::files::{File, Files, patiently};
+use super::files::{File, Files, is_bad_block, patiently};
 use super::identity::start_anew;
 
 /// Name of a snapshot file that is not complete.
@@ -108,6 +108,12 @@ impl<F: Files> Snapshots<F> {
         }
     }
 
+    /// Gives up the snapshot that is being written, and frees its space if the disk allows that.
+    pub(crate) fn discard(&mut self) {
+        self.open = None;
+        let _ = self.files.remove(RECEIVING);
+    }
+
     /// Deletes all snapshots older than `last`, which the log names durably.
     ///
     /// # Errors
@@ -157,6 +163,9 @@ pub(super) fn reader<R: BufRead>(from: R, meta: &SnapshotMeta) -> io::Result<Rea
 pub(super) fn explain(meta: &SnapshotMeta, error: &io::Error) -> String {
     let name = name_of(meta.last);
     match Flaw::of(error) {
+        None if is_bad_block(error) => {
+            format!("the snapshot {name} is damaged ({error}): {}", start_anew())
+        }
         None => format!("the snapshot {name}, which the log needs, cannot be read: {error}"),
         Some(Flaw::Version(_)) => format!("the snapshot {name} cannot be read: {error}"),
         Some(_) => format!("the snapshot {name} is damaged: {}", start_anew()),

@@ -115,6 +115,11 @@ impl Damage {
         self.finding().is_open()
     }
 
+    /// Whether a file is damaged that only a new snapshot can replace.
+    pub(crate) fn is_repairing() -> bool {
+        Self::Log.is_open() || Self::Snapshot.is_open()
+    }
+
     pub(crate) fn count(self) -> u64 {
         self.finding().count
     }

@@ -84,7 +84,7 @@ impl FlightRecorder {
                     header: Header::of_message(message),
                 }),
                 NodeInput::PeerLost { peer } => recording.put(&What::PeerLost { peer: *peer }),
-                NodeInput::Written(_) | NodeInput::Saved(_) => {}
+                NodeInput::Written(_) | NodeInput::Saved(_) | NodeInput::SaveFailed(_) => {}
                 _ => break,
             }
         }

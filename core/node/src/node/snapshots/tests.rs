@@ -1,14 +1,15 @@
 //! Log compaction after a snapshot.
 
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use bytes::Bytes;
 
 use super::DROP_EVERY;
-use crate::base::id::Index;
+use crate::base::id::{Index, SaveId};
 use crate::node::tests::{Alone, write};
-use crate::node::{Admin, Node, NodeInput};
+use crate::node::{Admin, Node, NodeInput, NodeOutput};
 use crate::request::{Acl, CreateMode, Op, Request};
 
 /// Ten thousand entries of a megabyte would be ten gigabytes, and the next snapshot due at once.
@@ -68,4 +69,35 @@ fn a_server_frees_old_entries_and_snapshots_without_further_requests() {
         alone.pass(1);
     }
     assert!(!is_freeing(&alone.node));
+}
+
+/// Steps once, and returns the first part that the node hands to the disk.
+fn next_save(alone: &mut Alone, input: NodeInput) -> Option<SaveId> {
+    let mut out = Vec::new();
+    alone.node.handle(alone.now, [input], &mut out);
+    out.iter().find_map(|output| match output {
+        NodeOutput::Save { id, .. } => Some(*id),
+        _ => None,
+    })
+}
+
+#[test]
+fn a_snapshot_that_the_disk_has_lost_replaces_nothing_and_is_retried_on_request() {
+    let mut alone = Alone::with(|config| (config.compact_entries, config.keep_entries) = (20, 0));
+    let (conn, ..) = alone.open();
+    let lost = next_save(&mut alone, NodeInput::RewriteSnapshot).unwrap();
+    assert_eq!(next_save(&mut alone, NodeInput::SaveFailed(lost)), None);
+    // Writes continue, and the snapshot that they make due does not hammer the disk.
+    for at in 0..30 {
+        alone.ask(conn, write(&format!("create /{at}"))).unwrap();
+    }
+    let view = alone.node.view();
+    assert_eq!((view.snapshot(), view.first_index()), (None, Index(1)));
+
+    let next = next_save(&mut alone, NodeInput::RewriteSnapshot).unwrap();
+    // A late report about the lost snapshot does not affect this one.
+    alone.step(vec![NodeInput::SaveFailed(lost), NodeInput::Saved(next)]);
+    let view = alone.node.view();
+    assert_eq!(view.snapshot().unwrap().last, view.last());
+    assert_eq!(view.snapshot_health().failures, 1);
 }

@@ -58,6 +58,7 @@ enum Enclosed {
     MemoryBudget(u64, u64),
     RewriteSnapshot,
     OldCopy,
+    SaveFailed(SaveId),
 }
 
 impl StoredInput {
@@ -110,6 +111,7 @@ impl StoredInput {
             } => Enclosed::MemoryBudget(tree_bytes, log_bytes).seal(),
             NodeInput::RewriteSnapshot => Enclosed::RewriteSnapshot.seal(),
             NodeInput::OldCopy => Enclosed::OldCopy.seal(),
+            NodeInput::SaveFailed(id) => Enclosed::SaveFailed(id).seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -193,6 +195,7 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
         },
         Enclosed::RewriteSnapshot => NodeInput::RewriteSnapshot,
         Enclosed::OldCopy => NodeInput::OldCopy,
+        Enclosed::SaveFailed(id) => NodeInput::SaveFailed(id),
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

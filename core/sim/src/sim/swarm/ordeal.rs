@@ -4,6 +4,7 @@
 mod auto_join;
 mod crowd;
 mod disaster;
+mod failed_repair;
 mod lasting;
 #[cfg(test)]
 mod tests;
@@ -51,6 +52,8 @@ pub enum OrdealKind {
     Disaster,
     /// Many recipes share a session whose connection breaks.
     Crowd,
+    /// A member cannot store the snapshots that would repair its files.
+    FailedRepair,
     Fault(Lasting),
 }
 
@@ -102,6 +105,10 @@ impl<'a> Ordeal<'a> {
         }
         if self.wanted == Some(OrdealKind::Upgrade) {
             return Ok(());
+        }
+        if self.wanted == Some(OrdealKind::FailedRepair) {
+            *plan += ", then a failed repair";
+            return self.fail_repair();
         }
         if is_disaster {
             let restores = self.rng.chance(500);

@@ -56,6 +56,12 @@ pub(crate) struct Disk {
     saving: Option<(SaveId, Time)>,
     /// The parts of the snapshot that is being saved.
     unfinished: Option<SnapshotImage>,
+    /// If set, a snapshot fails after this many parts, or at its last part if that comes first.
+    pub(crate) sound_parts: Option<u32>,
+    /// Whether the parts that come belong to a snapshot that has failed.
+    is_discarding: bool,
+    /// The last part that failed or was discarded, until that is reported.
+    pub(crate) failed: Option<SaveId>,
     /// Finished snapshot files, the latest last. A file goes when a later snapshot is in force.
     files: VecDeque<Arc<SnapshotImage>>,
     /// The copy that `SimAction::CopyDisk` made.
@@ -80,6 +86,9 @@ impl Disk {
             saves: VecDeque::new(),
             saving: None,
             unfinished: None,
+            sound_parts: None,
+            is_discarding: false,
+            failed: None,
             files: VecDeque::new(),
             copy: None,
         }
@@ -172,12 +181,20 @@ impl Disk {
             && done <= now
         {
             self.saving = None;
-            saved = Some(id);
             while let Some((first, _)) = self.saves.front()
                 && *first <= id
-                && let Some((_, part)) = self.saves.pop_front()
+                && let Some((id, part)) = self.saves.pop_front()
             {
-                self.keep(part)?;
+                let fails = |sound| part.last || part.number >= sound;
+                self.is_discarding =
+                    self.is_discarding && part.number > 0 || self.sound_parts.is_some_and(fails);
+                if self.is_discarding {
+                    self.unfinished = None;
+                    self.failed = Some(id);
+                } else {
+                    self.keep(part)?;
+                    saved = Some(id);
+                }
             }
             self.begin_save(now, rng);
         }

@@ -424,6 +424,10 @@ impl Sim {
         }
         match member.disk.complete(now, &mut self.disk_rng) {
             Ok((written, saved)) => {
+                let failed = member.disk.failed.take();
+                if failed.is_some() {
+                    self.trail_failed_save(id);
+                }
                 if let Some(write) = written {
                     self.note(|| EventDetail::Synced { node: id, write });
                 }
@@ -431,6 +435,7 @@ impl Sim {
                 let inputs: Vec<NodeInput> = written
                     .into_iter()
                     .chain(saved.map(NodeInput::Saved))
+                    .chain(failed.map(NodeInput::SaveFailed))
                     .collect();
                 if !inputs.is_empty() {
                     self.input(id, inputs);

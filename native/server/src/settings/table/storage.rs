@@ -43,7 +43,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "DURATION",
         default: Preset::Is("1m"),
         purpose: "Pause between two passes in which the member rereads its files, at up to 4 MiB/s, \
-                  and replaces damaged ones. `0s` disables this.",
+                  and replaces damaged ones. Below `8s`, it reads the log's unused space faster. \
+                  `0s` disables this.",
         caution: "Damage that is not found before the next restart keeps the member from starting.",
         value: Value::Text(|server, text| {
             let wrong = |_| format!("{text} is not a duration, such as 30s or 1h");

@@ -3,10 +3,9 @@
 //! The newest segment says from which index on entries are needed. The log begins with the last
 //! segment that was opened before that entry was written.
 
-use std::io;
-
 use bytes::Bytes;
 
+use super::WalError;
 use super::layout::{self, Record, State};
 use super::segment::segment_name;
 use crate::storage::files::{File, Files};
@@ -15,15 +14,21 @@ use crate::storage::files::{File, Files};
 const OPENING_BYTES: usize = 64 << 10;
 
 /// How many of these segments, from the oldest on, are freed. In doubt, a segment is not.
-pub(super) fn count<F: Files>(files: &F, generations: &[u64], salt: u64) -> io::Result<usize> {
+pub(super) fn count<F: Files>(
+    files: &F,
+    generations: &[u64],
+    salt: u64,
+) -> Result<usize, WalError> {
     let mut keep_from = None;
     for (before, &generation) in generations.iter().enumerate().skip(1).rev() {
-        let file = files.open(&segment_name(generation))?;
-        let Some(opening) = opening_of(&file.read_start(OPENING_BYTES)?, salt, generation) else {
+        let unreadable = |error| WalError::of_segment(generation, &error);
+        let file = files.open(&segment_name(generation)).map_err(unreadable)?;
+        let start = file.read_start(OPENING_BYTES).map_err(unreadable)?;
+        let Some(opening) = opening_of(&start, salt, generation) else {
             continue;
         };
         if keep_from.is_none() {
-            let bytes = file.read_all()?;
+            let bytes = file.read_all().map_err(unreadable)?;
             let mut rest = &bytes[..];
             while let Some(group) = layout::read_group(rest, salt, generation) {
                 keep_from = keep_from.max(Some(layout::keep_from_of(group.records)));

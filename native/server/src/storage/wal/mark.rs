@@ -12,7 +12,7 @@
 use std::io;
 
 use super::layout::{Place, checksum, u64_at};
-use crate::storage::files::{File, Files};
+use crate::storage::files::{File, Files, is_bad_block};
 
 const NAME: &str = "synced.mark";
 const VERSION: u32 = 1;
@@ -83,8 +83,13 @@ impl<F: Files> Mark<F> {
 
     /// Rewrites the mark unless its file names this position. Returns whether it did.
     pub(super) fn mend(&mut self, synced: Place) -> bool {
-        let is_sound = match self.files.open(NAME).and_then(|file| file.read_all()) {
+        let is_sound = match self.files.read_uncached(NAME) {
             Ok(bytes) => decode(&bytes, self.salt) == Some(synced),
+            Err(error) if is_bad_block(&error) => {
+                // A new file gets another block. The log can do without one meanwhile.
+                let _ = self.files.remove(NAME);
+                false
+            }
             Err(error) => error.kind() != io::ErrorKind::NotFound,
         };
         if is_sound {

@@ -13,7 +13,7 @@ use otterkeeper_node::raft::message::Entry;
 use super::layout::{self, Place, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, generations, segment_name};
 use super::{IfAbsent, freed, mark};
-use crate::storage::files::{File, Files};
+use crate::storage::files::{File, Files, is_bad_block};
 use crate::storage::identity::start_anew;
 
 /// Why the log cannot be opened.
@@ -36,6 +36,22 @@ impl fmt::Display for WalError {
                  replace this member, {}",
                 start_anew()
             ),
+        }
+    }
+}
+
+impl WalError {
+    /// An error in opening or reading a segment. Even the spare one may hold entries: only its
+    /// contents could prove that it does not.
+    pub(super) fn of_segment(generation: u64, error: &io::Error) -> Self {
+        let name = segment_name(generation);
+        if is_bad_block(error) {
+            Self::Damaged(format!("segment {name} cannot be read: {error}"))
+        } else {
+            Self::Io(io::Error::new(
+                error.kind(),
+                format!("segment {name}: {error}"),
+            ))
         }
     }
 }
@@ -297,9 +313,10 @@ fn check_no_gap(generations: &[u64]) -> Result<(), WalError> {
     Ok(())
 }
 
-fn load<F: Files>(files: &F, generation: u64) -> io::Result<Segment<F::File>> {
-    let file = files.open(&segment_name(generation))?;
-    let bytes = file.read_all()?;
+fn load<F: Files>(files: &F, generation: u64) -> Result<Segment<F::File>, WalError> {
+    let unreadable = |error| WalError::of_segment(generation, &error);
+    let file = files.open(&segment_name(generation)).map_err(unreadable)?;
+    let bytes = file.read_all().map_err(unreadable)?;
     Ok(Segment {
         generation,
         file,

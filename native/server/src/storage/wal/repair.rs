@@ -9,11 +9,13 @@ use super::segment::{length_of, segment_name};
 use super::{Next, Wal, may_pass};
 use crate::storage::files::{Files, lacks_descriptors};
 
-/// The part of the log that a restart would need.
+/// The segments that a start would read.
 #[derive(Clone, Copy, Debug)]
 pub struct Extent {
     first: u64,
     synced: Place,
+    /// The segment after the current one, which may not exist yet.
+    spare: u64,
     salt: u64,
     segment_bytes: u64,
 }
@@ -33,6 +35,7 @@ impl Extent {
                 .get(wal.free)
                 .map_or(wal.end.generation, |(generation, _)| *generation),
             synced: wal.synced,
+            spare: wal.end.generation + 1,
             salt: wal.salt,
             segment_bytes: wal.segment_bytes,
         }
@@ -43,31 +46,45 @@ impl Extent {
         generation >= self.first
     }
 
-    /// Finds the newest damaged segment; freeing it frees all older ones. The log moves on
-    /// meanwhile, so a finding counts only if a later extent includes it. `open` gets a name and
-    /// the number of bytes to read, and returns the file and its length.
+    #[must_use]
+    pub const fn is_spare(&self, generation: u64) -> bool {
+        generation == self.spare
+    }
+
+    /// Reads every segment to its last byte, as a start does. Returns the spare segment if it is
+    /// damaged, and then the newest damaged one in use; freeing that frees all older ones. The log
+    /// moves on meanwhile, so a finding counts only if a later extent includes it. `open` gets a
+    /// name and the number of synced bytes, and returns the file and its length.
     pub fn scan<R: Read>(
         &self,
         mut open: impl FnMut(&str, u64) -> io::Result<(R, u64)>,
-    ) -> Option<DamagedSegment> {
-        let mut end = self.synced;
-        while self.includes(end.generation) && end.offset > 0 {
-            let name = segment_name(end.generation);
-            match open(&name, end.offset).and_then(|(file, length)| self.read(file, length, end)) {
-                Ok(previous) => end = previous,
-                Err(error) if lacks_descriptors(&error) => return None,
+    ) -> Vec<DamagedSegment> {
+        let (mut found, mut synced) = (Vec::new(), self.synced);
+        for generation in (self.first..=self.spare).rev() {
+            // Each segment says where the previous one ends. Newer ones have nothing synced yet.
+            let is_synced = generation == synced.generation;
+            let offset = if is_synced { synced.offset } else { 0 };
+            let (name, end) = (segment_name(generation), Place { generation, offset });
+            match open(&name, offset).and_then(|(file, length)| self.read(file, length, end)) {
+                Ok(previous) if is_synced => synced = previous,
+                Ok(_) => {}
+                Err(error) if self.is_spare(generation) && error.kind() == ErrorKind::NotFound => {}
+                Err(error) if lacks_descriptors(&error) => break,
                 Err(error) => {
-                    return Some(DamagedSegment {
-                        generation: end.generation,
+                    found.push(DamagedSegment {
+                        generation,
                         sentence: format!("log/{name} cannot be read ({error})"),
                     });
+                    if !self.is_spare(generation) {
+                        break;
+                    }
                 }
             }
         }
-        None
+        found
     }
 
-    /// Reads a segment up to `end`, and returns the end of the previous one.
+    /// Reads a segment, verifies it up to `end`, and returns the end of the previous one.
     fn read(&self, mut file: impl Read, length: u64, end: Place) -> io::Result<Place> {
         let damaged = |at| {
             io::Error::new(
@@ -92,6 +109,8 @@ impl Extent {
             previous.get_or_insert(group.ok_or_else(|| damaged(at))?.synced);
             at += bytes.len() as u64;
         }
+        // The rest may hold anything, and may be written right now, but it must be readable.
+        io::copy(&mut file, &mut io::sink())?;
         Ok(previous.unwrap_or_default())
     }
 }
@@ -108,12 +127,16 @@ pub(crate) fn mend_spare_files<F: Files>(wal: &mut Wal<F>) -> bool {
     wal.mark.mend(wal.synced)
 }
 
-/// Stops writing to a damaged segment, and frees it if the snapshot covers its entries. Otherwise,
-/// call this again after the next snapshot.
+/// Stops writing to a damaged segment, and frees it if the snapshot covers its entries. Returns
+/// whether a start can now do without it. If not, call this again after the next snapshot.
 ///
 /// # Errors
 /// As for [`Wal::append`].
-pub fn abandon_segment<F: Files>(wal: &mut Wal<F>, generation: u64) -> io::Result<()> {
+pub fn abandon_segment<F: Files>(wal: &mut Wal<F>, generation: u64) -> io::Result<bool> {
+    wal.collect_prepared();
+    if generation > wal.end.generation {
+        return Ok(remove_spare(wal));
+    }
     wal.damaged = wal.damaged.max(generation);
     // Without a next segment the log would fail, so it stays where it is for as long as it can.
     let is_stuck = matches!(&wal.next, Next::Failed(_, error) if !may_pass(error));
@@ -128,5 +151,22 @@ pub fn abandon_segment<F: Files>(wal: &mut Wal<F>, generation: u64) -> io::Resul
         keep_log_from: after.filter(|index| *index > wal.state.keep_from),
         sync: true,
         ..Records::default()
-    }])
+    }])?;
+    Ok(!Extent::of(wal).includes(generation))
+}
+
+/// Deletes the spare segment, so that [`Wal::prepare`] makes a new one. Returns whether it is gone.
+fn remove_spare<F: Files>(wal: &mut Wal<F>) -> bool {
+    if matches!(wal.next, Next::Underway(_)) {
+        return false;
+    }
+    match wal.files.remove(&segment_name(wal.end.generation + 1)) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return false,
+        _ => {}
+    }
+    // A failed preparation remembers the freed segments that it has used up.
+    if matches!(wal.next, Next::Ready(_)) {
+        wal.next = Next::Absent;
+    }
+    true
 }

@@ -6,6 +6,7 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
+use otterkeeper_node::node::View;
 use otterkeeper_node::request::Request;
 use serde::Deserialize;
 
@@ -42,7 +43,9 @@ pub(in crate::api::http) async fn backup(
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
     let (meta, machine) = on_node(&site, async move |_, hub| {
-        if !old {
+        // A session writes to the log, and on a failing disk that would end the last good copy.
+        let spares_disk = Damage::is_repairing() && hub.with_view(has_every_write);
+        if !old && !spares_disk {
             // After this, the server has everything that was acknowledged before the request.
             let mut visit = Visit::open(hub.clone(), caller).await?;
             let path = "/".to_owned();
@@ -58,4 +61,12 @@ pub(in crate::api::http) async fn backup(
         slot.answer(move |out| encode(&meta, &machine).try_for_each(|piece| out.send(piece)));
     let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
     Ok((kind, body).into_response())
+}
+
+/// Whether this member is the only voter, and has applied its whole log.
+fn has_every_write(view: View<'_>) -> bool {
+    view.outage().is_none()
+        && view.configuration().voters().eq([view.id()])
+        && !view.configuration().is_joint()
+        && view.applied() == view.last().index
 }
