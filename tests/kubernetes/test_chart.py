@@ -223,18 +223,28 @@ def test_commands_in_a_member_pod_avoid_the_load_balancer():
 
 
 def includes(now, then):
-    """Whether everything that a release rendered is still there. Its scripts may change."""
+    """Whether everything that a release rendered is still there. Its scripts and version may change."""
     if isinstance(then, dict):
-        return all(key in now and includes(now[key], value) for key, value in then.items())
+        # TEMPLATE is a hash that covers both.
+        kept = then.keys() - {"app.kubernetes.io/version", "TEMPLATE"}
+        return now.keys() >= then.keys() and all(includes(now[key], then[key]) for key in kept)
     if isinstance(then, list):
         return all(any(includes(new, old) for new in now) for old in then)
     return now == then or "\n" in str(then)
 
 
-def test_the_values_of_0_1_3_keep_their_effect():
-    folder = ROOT / "tests/released/0.1.3"
+@pytest.mark.parametrize(("version", "other"), [("0.1.3", {"tolerations": []}), ("0.1.4", {"ipv6": False})])
+def test_the_values_of_a_release_keep_their_effect(version, other):
+    folder = ROOT / "tests/released" / version
     values = yaml.safe_load((folder / "values.yaml").read_text())
     then = list(yaml.safe_load_all((folder / "rendered.yaml").read_text()))
-    for change, is_kept in [({}, True), ({"tolerations": []}, False)]:
+    for change, is_kept in [({}, True), (other, False)]:
         now = list(yaml.safe_load_all(template(values | change, "--no-hooks")))
         assert includes(now, then) == is_kept
+
+
+def test_the_values_of_0_1_4_still_leave_things_out() -> None:
+    values = yaml.safe_load((ROOT / "tests/released/0.1.4/values.yaml").read_text())
+    for name, omitted in [("forceRollout", "otterkeeper-check-rollout"), ("openShift", "runAsUser")]:
+        assert omitted not in template(values)
+        assert omitted in template(values | {name: False})

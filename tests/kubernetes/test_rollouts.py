@@ -186,13 +186,14 @@ def test_an_upgrade_waits_for_a_missing_pod(site):
         site.sh(manual("Enlarge the volumes")[0])
 
 
-def test_upgrading_the_chart_of_0_1_3(site, tmp_path):
+@pytest.mark.parametrize(("version", "commit"), [("0.1.3", "78303f2"), ("0.1.4", "973b93a4")])
+def test_upgrading_the_chart_of_a_release(site, tmp_path, version, commit):
     hosts = [NAME, f"*.{NAME}-members.{site.namespace}.svc.cluster.local"]
     authority = site.create_tls_secret(hosts + [f"{NAME}-{pod}.{NAME}-members" for pod in range(3)])
-    site.sh(f"""git archive 78303f2 deploy/helm | tar -xC {tmp_path}
+    site.sh(f"""git archive {commit} deploy/helm | tar -xC {tmp_path}
         helm install {NAME} {tmp_path}/deploy/helm/otterkeeper --set tls.secretName={NAME}-tls""")
     site.start_workload(3, authority)
-    with site.change("upgrade the chart of 0.1.3, with TLS", 3, stops=3):
+    with site.change(f"upgrade the chart of {version}, with TLS", 3, stops=3):
         site.sh(f"helm upgrade {NAME} deploy/helm/otterkeeper --reuse-values")
     assert "any one member may stop" in site.logs("check-rollout")
     with site.change("switch to qualified names", 3, stops=3):

@@ -116,13 +116,16 @@ test("failures name their cause on the oldest and the newest Node", async () => 
     await run(runtime, ["failures.mjs", tool("BIN")]);
 });
 
-test("the program of 0.1.3 compiles and runs", async () => {
+test("the programs of earlier releases compile and run", async () => {
+  const names = ["0.1.3", "0.1.4"].map((version) =>
+    save(`released-${version}.ts`, read(`tests/released/${version}/program.ts`)),
+  );
   await run(node, [
     join(tool("TYPESCRIPT"), "bin/tsc"),
     ..."--strict --module nodenext --target es2022".split(" "),
-    save("released.ts", read("tests/released/0.1.3/program.ts")),
+    ...names,
   ]);
-  await run(node, ["released.js"]);
+  for (const name of names) await run(node, [name.replace(/ts$/, "js")]);
 });
 
 staged("the manual's samples run", async (stage) => {

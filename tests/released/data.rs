@@ -2,6 +2,7 @@
 
 pub(crate) mod v0_1_2;
 mod v0_1_3;
+mod v0_1_4;
 
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
@@ -194,6 +195,7 @@ fn data_directories_are_read_by_the_library() {
         ORDINARY_0_1_1,
         ORDINARY_0_1_2,
         v0_1_3::ORDINARY,
+        v0_1_4::ORDINARY,
     ] {
         read_by_the_library(&fixture);
     }

@@ -1,9 +1,10 @@
 """Makes the data fixtures of a release with its server: member directories, an export, a backup and a flight recording.
 
-    PYTHONPATH=tests/python python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH
+    PYTHONPATH=tests/python python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH [FIXTURE...]
 
 OTTERKEEPER is the release's binary, and CLASSPATH has ZooKeeper's jars for the mirror to follow. Logs record the members'
-addresses, so each cluster gets fixed ports: seven blocks of 200 from PORT on, which no other fixture may use.
+addresses, so each cluster gets fixed ports: a block of 200 each from PORT on, which no other fixture may use.
+Without FIXTURE, it makes all that `main` lists. Those that start from a backup need `ordinary` before them.
 LD_PRELOAD must name the library of `otterkeeper-disk`, whose slow syncs let a mirror be killed while it switches.
 """
 
@@ -20,6 +21,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -216,11 +218,11 @@ class Cluster:
         session.do("auth", scheme="digest", data=text(ANN))
         return session
 
-    def wait_for_record(self, word: str) -> None:
-        """Waits until the identity of member 1 has this word."""
+    def wait_for_record(self, word: str, member: int = 1) -> None:
+        """Waits until the identity of a member has this word."""
         until = time.monotonic() + 60
-        while word not in (self.data / "1/identity").read_text():
-            assert time.monotonic() < until, f"member 1 is not {word}"
+        while word not in (self.data / f"{member}/identity").read_text():
+            assert time.monotonic() < until, f"member {member} is not {word}"
             time.sleep(0.01)
 
     def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
@@ -390,6 +392,51 @@ def stopped(cluster: Cluster, out: Path, source: Cluster) -> None:
     cluster.archive(out / "stopped", "forming", "removed", "filling", "recovering", "yielded")
 
 
+def copied(cluster: Cluster, out: Path) -> None:
+    """Member 3 was put back from an image and knows that it is an old copy. Then member 1 was recovered."""
+    (cluster.data / "secret").write_text("the secret of these members")
+    flags = [*cluster.peers(), "--member-secret=@secret"]
+    for member in (1, 2, 3):
+        cluster.start(member, *flags)
+    time.sleep(5)
+    cluster.run("create", "/earlier")
+    time.sleep(1)
+    servers.kill(cluster.servers[3])
+    shutil.copytree(cluster.data / "3", cluster.data / "image")
+    cluster.start(3, *flags)
+    time.sleep(5)
+    cluster.run("create", "/later", at=3)
+    # Members share what was acknowledged in their pings.
+    time.sleep(3)
+    servers.kill(cluster.servers[3])
+    shutil.rmtree(cluster.data / "3")
+    (cluster.data / "image").rename(cluster.data / "3")
+    cluster.start(3, *flags)
+    cluster.wait_for_record("forgotten", member=3)
+    cluster.stop()
+    subprocess.run([cluster.binary, "recover", "--data=1"], cwd=cluster.data, check=True)
+    cluster.archive(out / "copied", "1", "3", "secret")
+
+
+def saved(cluster: Cluster, out: Path, classpath: str) -> None:
+    """The check observes a running ZooKeeper, and saves settings that only Java's command line has."""
+    home, client = cluster.data / "zookeeper", cluster.port + 101
+    home.mkdir()
+    settings = "clientPortAddress=127.0.0.1\nadmin.enableServer=false\nmaxSessionTimeout=50000"
+    (home / "zoo.cfg").write_text(f"{settings}\ndataDir={home}\nclientPort={client}\n")
+    flags = ["-Djute.maxbuffer=4096", "-Dzookeeper.4lw.commands.whitelist=ruok,srvr", "-Dzookeeper.preAllocSize=1"]
+    flags.append(f"-Dzookeeper.DigestAuthenticationProvider.superDigest={ANN_DIGEST}")
+    zookeeper = servers.start(["java", *flags, "-cp", classpath, servers.ZOOKEEPER, home / "zoo.cfg"])
+    shell = ["org.apache.zookeeper.ZooKeeperMain", "-server", f"127.0.0.1:{client}", "-waitforconnection"]
+    script = "create /app kept\ncreate /secret hidden ip:10.0.0.1:cdrwa\nquit\n"
+    subprocess.run(["java", "-cp", classpath, *shell], input=script, text=True, check=True)
+    check = [cluster.binary, "serve", "--check", f"--zoo-cfg={home}/zoo.cfg", f"--listen={cluster.http(1)}"]
+    subprocess.run([*check, "--save=otterkeeper.toml"], cwd=cluster.data, check=True)
+    servers.kill(zookeeper)
+    (home / "zoo.cfg").unlink()
+    pack(out / "saved.tar.gz", cluster.data, *sorted(os.listdir(cluster.data)))
+
+
 def forward(port: int, to: int) -> None:
     """Forwards connections until its process is killed."""
     listener = socket.create_server(("127.0.0.1", port))
@@ -458,19 +505,25 @@ def main() -> None:
     binary, out, port, classpath = os.path.abspath(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3]), sys.argv[4]
     # Backups and flight recordings are for administrators. Servers and commands both read this variable.
     os.environ["OTTERKEEPER_ADMIN_TOKEN"] = "the token of these fixtures"
+    clusters: dict[str, Cluster] = {}
+    makers: dict[str, Callable[[Cluster], None]] = {
+        "ordinary": lambda it: ordinary(it, out),
+        "restored": lambda it: restored(it, out, clusters["ordinary"]),
+        "mirrored": lambda it: mirrored(it, out, classpath),
+        "provisional": lambda it: provisional(it, out, clusters["ordinary"]),
+        "swapped": lambda it: swapped(it, out),
+        "pending": lambda it: pending(it, out),
+        "stopped": lambda it: stopped(it, out, clusters["ordinary"]),
+        "copied": lambda it: copied(it, out),
+        "saved": lambda it: saved(it, out, classpath),
+    }
     with tempfile.TemporaryDirectory() as folder:
-        names = ("ordinary", "restored", "mirrored", "provisional", "swapped", "pending", "stopped")
-        clusters = [Cluster(binary, Path(folder, name), port + 200 * place) for place, name in enumerate(names)]
         try:
-            ordinary(clusters[0], out)
-            restored(clusters[1], out, clusters[0])
-            mirrored(clusters[2], out, classpath)
-            provisional(clusters[3], out, clusters[0])
-            swapped(clusters[4], out)
-            pending(clusters[5], out)
-            stopped(clusters[6], out, clusters[0])
+            for place, name in enumerate(sys.argv[5:] or makers):
+                clusters[name] = Cluster(binary, Path(folder, name), port + 200 * place)
+                makers[name](clusters[name])
         finally:
-            for cluster in clusters:
+            for cluster in clusters.values():
                 cluster.stop()
 
 

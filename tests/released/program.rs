@@ -11,11 +11,12 @@ use otterkeeper_tests::workspace::{Workspace, root};
 use super::{path, run};
 
 /// Each program's folder and the name of its binary.
-const PROGRAMS: [(&str, &str); 4] = [
+const PROGRAMS: [(&str, &str); 5] = [
     ("0.1.0-program", "otterkeeper-released-program"),
     ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
     ("0.1.2-program", "otterkeeper-released-program-0-1-2"),
     ("0.1.3-program", "otterkeeper-released-program-0-1-3"),
+    ("0.1.4-program", "otterkeeper-released-program-0-1-4"),
 ];
 
 /// Copies a folder unless the last copy is the same. Cargo goes by file times, so it then rebuilds exactly what changed.

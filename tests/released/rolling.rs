@@ -15,6 +15,8 @@ use tokio::runtime::Builder;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, Client, CreateMode, CreateOptions, Error};
 
+use super::unpack;
+use crate::server::lifecycle::{get, run, wait_for_state};
 use crate::zookeeper::foreign::secured;
 
 const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
@@ -117,24 +119,20 @@ fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
     (output.status.success(), said)
 }
 
-/// The level of an upgraded cluster rises only on request and with all members, and then shuts the release out.
-fn raise_level(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Load) {
-    const RAISE: [&str; 2] = ["cluster", "raise-level"];
-    let leader = cluster.wait_for_leader();
-    let other = (leader + 1) % 3;
-    replace(cluster, other, released);
-    cluster.wait(other);
+const RAISE: [&str; 2] = ["cluster", "raise-level"];
+
+fn assert_member_holds_level_back(cluster: &Cluster, number: usize) {
     let (is_raised, said) = operate(cluster, &RAISE);
     assert!(
-        !is_raised && said.contains(&format!("member {}", other + 1)),
+        !is_raised && said.contains(&format!("member {} did not confirm", number + 1)),
         "{said}"
     );
     assert!(!operate(cluster, &["doctor"]).1.contains("raise-level"));
-    load.wait_for_more_writes();
+}
 
-    replace(cluster, other, binary());
-    cluster.wait(other);
-    assert_eq!(level(cluster, leader), Some(old_level));
+/// The level has not risen by itself, and does on request.
+fn raise_level(cluster: &Cluster, old_level: u64, load: &Load) {
+    assert_eq!(level(cluster, cluster.wait_for_leader()), Some(old_level));
     assert!(operate(cluster, &["doctor"]).1.contains("raise-level"));
     let (is_raised, said) = operate(cluster, &RAISE);
     assert!(is_raised, "{said}");
@@ -146,6 +144,19 @@ fn raise_level(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Lo
         );
     }
     load.wait_for_more_writes();
+}
+
+/// The level of an upgraded cluster rises only with all members, and then shuts the release out.
+fn leave_behind(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Load) {
+    let other = (cluster.wait_for_leader() + 1) % 3;
+    replace(cluster, other, released);
+    cluster.wait(other);
+    assert_member_holds_level_back(cluster, other);
+    load.wait_for_more_writes();
+
+    replace(cluster, other, binary());
+    cluster.wait(other);
+    raise_level(cluster, old_level, load);
 
     replace(cluster, other, released);
     let log = || cluster.log(other);
@@ -190,16 +201,9 @@ fn a_new_cluster_starts_at_the_level_that_all_members_support() {
     }
 }
 
-/// `old_level` is the feature level at which the release founds a cluster.
-fn serve_together_with(version: &str, old_level: u64) {
-    let released = release(version);
-    // The first release has no TLS.
-    let mut cluster = if version == "0.1.0" {
-        Cluster::prepare(3, &[])
-    } else {
-        Cluster::prepare_secure(3, "")
-    };
-    cluster.set_binary(&released);
+/// Starts the members as a release, and checks that these steps lose no write and no session.
+fn under_load(mut cluster: Cluster, released: &Path, steps: impl FnOnce(&mut Cluster, &Load)) {
+    cluster.set_binary(released);
     cluster.run_all();
     cluster.wait_all();
     let load = Arc::new(Load::default());
@@ -210,14 +214,26 @@ fn serve_together_with(version: &str, old_level: u64) {
         runtime.expect("a runtime").block_on(writing);
     });
     load.wait_for_more_writes();
-    for binary in [binary(), &released, binary()] {
-        replace_all(&mut cluster, binary, &load);
-    }
-    if old_level < FEATURE_LEVEL.into() {
-        raise_level(&mut cluster, &released, old_level, &load);
-    }
+    steps(&mut cluster, &load);
     load.stop.store(true, Ordering::Relaxed);
     writer.join().expect("nothing is lost");
+}
+
+/// `old_level` is the feature level at which the release founds a cluster.
+fn serve_together_with(version: &str, old_level: u64) {
+    let released = release(version);
+    // The first release has no TLS.
+    let cluster = if version == "0.1.0" {
+        Cluster::prepare(3, &[])
+    } else {
+        Cluster::prepare_secure(3, "")
+    };
+    under_load(cluster, &released, |cluster, load| {
+        for binary in [binary(), &released, binary()] {
+            replace_all(cluster, binary, load);
+        }
+        leave_behind(cluster, &released, old_level, load);
+    });
 }
 
 #[test]
@@ -238,41 +254,76 @@ fn members_serve_together_with_0_1_2() {
     serve_together_with("0.1.2", 3);
 }
 
+#[test]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+fn members_serve_together_with_0_1_3() {
+    serve_together_with("0.1.3", 4);
+}
+
+/// `newest_level` is the highest feature level that the release supports.
+fn found_together_with(version: &str, newest_level: u64) {
+    let released = release(version);
+    for (two, third) in [(binary(), &*released), (&*released, binary())] {
+        let mut cluster = Cluster::prepare(3, &[]);
+        cluster.set_binary(two);
+        (0..2).for_each(|number| cluster.run(number));
+        cluster.set_binary(third);
+        cluster.run(2);
+        run(&cluster, 2, "create /kept");
+        assert_eq!(level(&cluster, 2), Some(newest_level));
+        cluster.wait_all();
+        let own = if two == binary() { 0 } else { 2 };
+        // Only a cluster that is founded at level 5 or above enforces the default budget.
+        assert_eq!(
+            get(&cluster, own, "/api/v1/status")["memory"]["enforced"],
+            newest_level >= 5
+        );
+        cluster.stop(2);
+        cluster.wipe(2, false);
+        cluster.run(2);
+        wait_for_state(&cluster, 2, "waiting");
+        run(&cluster, 0, "cluster replace 3");
+        run(&cluster, 2, "get /kept");
+    }
+}
+
+#[test]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+fn members_found_a_cluster_with_0_1_3_and_replace_each_other() {
+    found_together_with("0.1.3", 4);
+}
+
 /// CI builds only this release.
 mod last_release {
     use super::*;
-    use crate::server::lifecycle::{get, run, wait_for_state};
 
+    const VERSION: &str = "0.1.4";
+
+    /// The release would found a cluster at the newest level, which leaves nothing to raise. So it
+    /// starts on directories at level 4, and still has to serve after the level is raised.
     #[test]
     #[ignore = "needs the server of the last release: cargo xtask test --full"]
-    fn members_serve_together() {
-        serve_together_with("0.1.3", 4);
+    fn members_serve_together_before_and_after_the_level_is_raised() {
+        let released = release(VERSION);
+        let cluster = Cluster::prepare_secure(3, "");
+        unpack("0.1.3/restored/members.tar.gz", cluster.folder());
+        under_load(cluster, &released, |cluster, load| {
+            replace_all(cluster, binary(), load);
+            let other = (cluster.wait_for_leader() + 1) % 3;
+            cluster.stop(other);
+            assert_member_holds_level_back(cluster, other);
+            cluster.run(other);
+            cluster.wait(other);
+            raise_level(cluster, 4, load);
+            for binary in [&released, binary()] {
+                replace_all(cluster, binary, load);
+            }
+        });
     }
 
     #[test]
     #[ignore = "needs the server of the last release: cargo xtask test --full"]
     fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
-        let released = release("0.1.3");
-        for (two, third) in [(binary(), &*released), (&*released, binary())] {
-            let mut cluster = Cluster::prepare(3, &[]);
-            cluster.set_binary(two);
-            (0..2).for_each(|number| cluster.run(number));
-            cluster.set_binary(third);
-            cluster.run(2);
-            run(&cluster, 2, "create /kept");
-            assert_eq!(level(&cluster, 2), Some(4));
-            cluster.wait_all();
-            let own = if two == binary() { 0 } else { 2 };
-            assert_eq!(
-                get(&cluster, own, "/api/v1/status")["memory"]["enforced"],
-                false
-            );
-            cluster.stop(2);
-            cluster.wipe(2, false);
-            cluster.run(2);
-            wait_for_state(&cluster, 2, "waiting");
-            run(&cluster, 0, "cluster replace 3");
-            run(&cluster, 2, "get /kept");
-        }
+        found_together_with(VERSION, 5);
     }
 }

@@ -23,11 +23,12 @@ use super::{path, text, unpack};
 mod core_hash;
 
 /// The name of each release's core.
-const CORES: [(&str, &str); 4] = [
+const CORES: [(&str, &str); 5] = [
     ("0.1.0", "cde7dfecbe70"),
     ("0.1.1", "60a7f314a34a"),
     ("0.1.2", "3d8e988dfaf4"),
     ("0.1.3", "498a1c82c86e"),
+    ("0.1.4", "fc09618019f2"),
 ];
 
 /// Whether this is the core that recorded a fixture. Only then must digests agree.
@@ -48,6 +49,7 @@ fn traces_are_played_again() {
         ("0.1.1/cluster", 320, None),
         ("0.1.2/cluster", 313, None),
         ("0.1.3/cluster", 223, None),
+        ("0.1.4/cluster", 99, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_calls(&bytes).expect("it is a trace");
@@ -117,6 +119,23 @@ fn a_version_2_trace_keeps_its_settings_and_inputs() {
         NodeInput::Room { is_left: false },
     ];
     assert_eq!(*inputs, expected);
+}
+
+#[test]
+fn a_trace_of_0_1_4_keeps_its_inputs() {
+    let bytes = fs::read(path("0.1.4/cluster.trace")).expect("it was kept");
+    let steps = decode_calls(&bytes).expect("it is a trace").steps;
+    let Some(TraceStep::Call { inputs, .. }) = steps.last() else {
+        panic!("it ends with a call");
+    };
+    let budget = NodeInput::MemoryBudget {
+        tree_bytes: 1 << 20,
+        log_bytes: 1 << 16,
+    };
+    assert_eq!(
+        *inputs,
+        [budget, NodeInput::RewriteSnapshot, NodeInput::OldCopy]
+    );
 }
 
 #[test]

@@ -5,14 +5,14 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use otterkeeper_sim::scenario::RunRecord;
 use otterkeeper_web_model::i18n::Lang;
 use otterkeeper_web_model::shared_run::{CORE, SharedRun};
-use otterkeeper_web_model::state::Model;
+use otterkeeper_web_model::state::{Model, Sheet};
 use otterkeeper_web_model::view_state::Tab;
 
-use super::open;
 use super::pack::{swapped, value};
+use super::{open, sheet};
 
 /// The links of each release, how many there are, and its first run as a file.
-const RELEASES: [(&str, usize, &[u8]); 4] = [
+const RELEASES: [(&str, usize, &[u8]); 5] = [
     (
         include_str!("../../../../tests/released/0.1.0/links.txt"),
         136,
@@ -32,6 +32,11 @@ const RELEASES: [(&str, usize, &[u8]); 4] = [
         include_str!("../../../../tests/released/0.1.3/links.txt"),
         29,
         include_bytes!("../../../../tests/released/0.1.3/run.bin"),
+    ),
+    (
+        include_str!("../../../../tests/released/0.1.4/links.txt"),
+        17,
+        include_bytes!("../../../../tests/released/0.1.4/run.bin"),
     ),
 ];
 
@@ -140,6 +145,7 @@ fn open_all(links: &str) -> usize {
                     assert_eq!(attempt.moves, moves, "{link}");
                 }
             }
+            ["server"] => assert_eq!(sheet(link), Some(Sheet::Server), "{link}"),
             ["tree"] => assert!(model.shows_tree(), "{link}"),
             ["sandbox"] => assert!(model.course.lesson.is_none() && model.ui.notice.is_none()),
             _ => panic!("{link} means {what}"),
