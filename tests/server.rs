@@ -5,6 +5,7 @@ mod api;
 mod applications;
 mod causes;
 pub(crate) mod copies;
+mod dropped_requests;
 mod faulty_host;
 mod flight;
 pub(crate) mod gathered;

@@ -6,6 +6,7 @@ pub use otterkeeper_protocol::internal::remove_window;
 
 use crate::base::id::NodeId;
 use crate::node::View;
+pub use crate::node::admin::is_outcome_unknown;
 pub use crate::node::snapshots::{QuietCredit, SnapshotGain, SnapshotHealth};
 pub use crate::wire::snapshot::salvage::{Losses, Salvage};
 

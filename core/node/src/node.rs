@@ -3,7 +3,7 @@
 //! of them work on one `Replica`.
 
 mod access;
-mod admin;
+pub(crate) mod admin;
 mod apply;
 mod boot;
 mod cause;
@@ -256,6 +256,8 @@ impl Node {
         self.replica.lag.applied(self.replica.applied.index);
         self.replica.lag.receives_snapshot = self.snapshots.is_receiving();
         self.clients.close_during_outage(&mut self.replica);
+        self.admin
+            .drop_orphans(&mut self.clients, &mut self.replica);
         self.clients.flush(&mut self.replica);
         if let Some((leader, request)) = self.clients.next_renewal(&self.replica) {
             self.send(leader, request, &mut effects);

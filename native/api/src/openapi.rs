@@ -39,7 +39,7 @@ const NO_CHANGE: Outcome = (
 const CONDITION_FAILED: Outcome = (412, "The precondition failed, and nothing was changed.");
 const UNAVAILABLE: Outcome = (
     503,
-    "The server is not currently serving clients; the message says why.",
+    "The server is not currently serving clients, or the outcome is unknown; the message says why.",
 );
 
 /// The errors of every request that only administrators may make.

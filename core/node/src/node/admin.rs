@@ -17,6 +17,20 @@ use crate::raft::note::TransferEnd;
 use crate::service::command::Mirror;
 
 const CANCELLED: &str = "the change was cancelled or overridden by another one";
+/// The first words of the result of a request that may or may not take effect.
+const OUTCOME_UNKNOWN: &str = "the outcome is unknown";
+
+/// Whether the error of an operator's request leaves open if it takes effect.
+#[must_use]
+pub fn is_outcome_unknown(why: &str) -> bool {
+    why.starts_with(OUTCOME_UNKNOWN)
+}
+
+fn unknown(cause: &str) -> Result<(), String> {
+    Err(format!(
+        "{OUTCOME_UNKNOWN}: {cause}, so this member cannot tell whether the request took effect"
+    ))
+}
 
 /// The tags of requests that wait for `NodeOutput::Done`.
 #[derive(Clone, Default)]
@@ -108,6 +122,30 @@ impl PendingAdmin {
         }
     }
 
+    /// Ends the requests that were not applied before their leader was lost. This must precede
+    /// `Clients::flush`, which would send them to the next one.
+    pub(super) fn drop_orphans(&mut self, clients: &mut Clients, replica: &mut Replica) {
+        for ticket in clients.drop_orphans(replica) {
+            if let Some(tag) = self.changes.remove(&ticket) {
+                let result = unknown("the leader was lost");
+                replica.out.push(NodeOutput::Done { tag, result });
+            }
+        }
+    }
+
+    /// Ends a request that nobody waits for, unless it has been applied or is a mirror's.
+    pub(super) fn caller_gone(&mut self, tag: u64, clients: &mut Clients, replica: &mut Replica) {
+        self.changes.retain(|&ticket, &waiting| {
+            let stays = waiting != tag || !clients.is_admin_bound(ticket);
+            if !stays {
+                clients.settle_admin(ticket, replica);
+                let result = unknown("the caller has left");
+                replica.out.push(NodeOutput::Done { tag, result });
+            }
+            stays
+        });
+    }
+
     pub(super) fn transfer_ended(&mut self, to: NodeId, end: TransferEnd, replica: &mut Replica) {
         let Some(tag) = self.transfer.take() else {
             return;
@@ -123,8 +161,6 @@ impl PendingAdmin {
 
     /// Ends the changes whose entries a newly installed snapshot covers. Their results would never come.
     pub(super) fn end_covered_changes(&mut self, clients: &mut Clients, replica: &mut Replica) {
-        const WHY: &str =
-            "this member caught up from a snapshot, and cannot tell whether the change took effect";
         self.changes.retain(|&ticket, &tag| {
             let origin = clients.origin(ticket, replica);
             if !replica.machine.sessions.is_ticket_taken(origin) {
@@ -138,7 +174,7 @@ impl PendingAdmin {
                 && both.is_some_and(|(it, wish)| it.target.meets(wish));
             let is_pending = is_lasting || members.is_pending_for(origin);
             if !is_pending {
-                let result = Err(WHY.into());
+                let result = unknown("a snapshot has replaced the log");
                 replica.out.push(NodeOutput::Done { tag, result });
             }
             is_pending

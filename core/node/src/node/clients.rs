@@ -428,7 +428,32 @@ impl Clients {
         self.commands.push(CommandOrigin::Admin { ticket }, command);
     }
 
-    /// A command of an operator has been applied.
+    /// Keeps an operator's command from being sent to any leader but the current one.
+    pub(super) fn bind_admin(&mut self, ticket: u64, replica: &Replica) {
+        self.commands.bind(CommandOrigin::Admin { ticket }, replica);
+    }
+
+    /// Whether an operator's command is bound to a leader, and not applied yet.
+    pub(super) fn is_admin_bound(&self, ticket: u64) -> bool {
+        self.commands.is_bound(CommandOrigin::Admin { ticket })
+    }
+
+    /// Drops the bound commands whose leader is gone, and returns the tickets of the operators'.
+    pub(super) fn drop_orphans(&mut self, replica: &mut Replica) -> Vec<u64> {
+        let mut tickets = Vec::new();
+        while let Some(origin) = self.commands.take_orphan(replica) {
+            match origin {
+                CommandOrigin::Admin { ticket } => tickets.push(ticket),
+                // A lost connection is how ZooKeeper's protocol reports an unknown outcome.
+                CommandOrigin::Write { conn, .. } | CommandOrigin::Attach { conn, .. } => {
+                    self.close(conn, CloseCause::Outage(Outage::NoLeader), replica);
+                }
+            }
+        }
+        tickets
+    }
+
+    /// A command of an operator has been applied, or is given up.
     pub(super) fn settle_admin(&mut self, ticket: u64, replica: &Replica) {
         let origin = CommandOrigin::Admin { ticket };
         self.commands.settle(origin, replica);

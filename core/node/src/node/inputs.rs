@@ -1,5 +1,6 @@
 //! Methods of [`Node`] that route each input to the part that handles it.
 
+use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::Node;
@@ -65,6 +66,9 @@ impl Node {
                 session,
                 at_once,
             } => self.end_session(tag, session, at_once),
+            NodeInput::CallerGone { tag } => {
+                self.admin.caller_gone(tag, &mut self.clients, replica)
+            }
             NodeInput::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
             NodeInput::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
@@ -185,7 +189,8 @@ impl Node {
                 Err(why) => Err(why),
             },
             Admin::Reconfigure(request) => {
-                return self.queue_admin(tag, |origin| LogCommand::Reconfigure { origin, request });
+                return self
+                    .queue_for_leader(tag, |origin| LogCommand::Reconfigure { origin, request });
             }
             Admin::Mirror(_) if !replica.machine.is_mirror() => {
                 Err("this cluster is not mirroring a ZooKeeper ensemble".into())
@@ -193,7 +198,8 @@ impl Node {
             Admin::Mirror(request) => match too_large(&request, replica.machine.features()) {
                 Some(why) => Err(why),
                 None => {
-                    return self.queue_admin(tag, |origin| LogCommand::Mirror { origin, request });
+                    self.queue_admin(tag, |origin| LogCommand::Mirror { origin, request });
+                    return;
                 }
             },
             Admin::CancelTransfer => match replica.raft.cancel_transfer(effects) {
@@ -210,15 +216,27 @@ impl Node {
                 Err("this needs feature level 4: run `otterkeeper cluster raise-level`".into());
             return self.replica.out.push(NodeOutput::Done { tag, result });
         }
-        self.queue_admin(tag, |origin| LogCommand::EndSession {
+        self.queue_for_leader(tag, |origin| LogCommand::EndSession {
             origin,
             session,
             at_once,
         });
     }
 
+    /// Queues a command that only the current leader may get. By the time of a later one, the
+    /// checks that the request has passed prove nothing.
+    fn queue_for_leader(&mut self, tag: u64, command: impl FnOnce(Origin) -> LogCommand) {
+        if self.replica.raft.leader().is_none() {
+            let result = Err(Outage::NoLeader.to_string());
+            return self.replica.out.push(NodeOutput::Done { tag, result });
+        }
+        let ticket = self.queue_admin(tag, command);
+        self.clients.bind_admin(ticket, &self.replica);
+    }
+
     /// Queues the command of an operator's request, which ends when the command is applied.
-    fn queue_admin(&mut self, tag: u64, command: impl FnOnce(Origin) -> LogCommand) {
+    /// Returns its ticket.
+    fn queue_admin(&mut self, tag: u64, command: impl FnOnce(Origin) -> LogCommand) -> u64 {
         let origin = self.clients.next_origin(&self.replica);
         self.admin.changes.insert(origin.ticket, tag);
         let command = command(origin);
@@ -229,5 +247,6 @@ impl Node {
         }
         let command = wire::encode_log_command(&command);
         self.clients.queue_admin(origin.ticket, command);
+        origin.ticket
     }
 }

@@ -215,12 +215,18 @@ pub enum NodeInput {
     /// Takes a snapshot as soon as possible, even if nothing has changed since the last one.
     RewriteSnapshot,
     /// This replica has forgotten entries that it acknowledged. It ignores its peers from now on,
-    /// and serves no clients.
+    /// never leads, and serves no clients.
     OldCopy,
     /// This part could not be saved, so its snapshot is lost. The driver discards the later parts
     /// of that snapshot, and reports them in the same way. The node keeps its log, and waits for a
     /// minute or for `RewriteSnapshot` before it takes another snapshot.
     SaveFailed(SaveId),
+    /// Nobody waits for an operator's request any more. If it changes the membership or ends a
+    /// session, and has not been applied, the node stops sending it, and its outcome is unknown.
+    CallerGone {
+        /// The tag of the request.
+        tag: u64,
+    },
 }
 
 impl NodeInput {
@@ -247,6 +253,7 @@ pub enum Admin {
     /// Give up the leadership transfer under way.
     CancelTransfer,
     /// Change the members. `Done` comes when the new configuration is in force, or when the change has failed.
+    /// It needs a leader, and its outcome is unknown if that is lost before the request is applied.
     Reconfigure(Reconfigure),
     /// Take over changes of the ZooKeeper that this cluster mirrors. `Done` comes when they are applied here.
     Mirror(Mirror),

@@ -148,6 +148,7 @@ pub fn action_line(intervention: &SimAction) -> Option<String> {
             }
             words
         }
+        SimAction::CallerLeaves(id) => format!("caller-leaves {id}"),
         SimAction::CancelTransfer(id) => format!("cancel-transfer {id}"),
         SimAction::TakeSnapshot(id) => format!("snapshot {id}"),
         SimAction::DropClient(client) => format!("drop-client {}", client.0),

@@ -142,6 +142,7 @@ impl Sim {
             SimAction::CutClient(id) => self.net.cut_client(id),
             SimAction::HealClient(id) => self.net.heal_client(now, id),
             SimAction::CancelTransfer(id) => self.admin(id, Admin::CancelTransfer),
+            SimAction::CallerLeaves(id) => self.notify(id, NodeInput::CallerGone { tag: 0 }),
             SimAction::OpenClient { client, node } => {
                 if self.member(node).is_some() {
                     let servers = self.all_from(node);

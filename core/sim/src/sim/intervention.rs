@@ -251,6 +251,8 @@ pub enum SimAction {
         /// How long it takes to produce a value, to finish a job, or to work under a lock.
         work: Span,
     },
+    /// The operators who wait for this member's replies leave, as after a timeout or Ctrl-C.
+    CallerLeaves(NodeId),
 }
 
 impl SimAction {
@@ -307,6 +309,7 @@ impl SimAction {
             | Self::Campaign(id)
             | Self::TakeSnapshot(id)
             | Self::CancelTransfer(id)
+            | Self::CallerLeaves(id)
             | Self::Wipe(id)
             | Self::CopyDisk(id)
             | Self::PutBackDisk(id)

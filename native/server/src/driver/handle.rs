@@ -151,6 +151,22 @@ pub(super) struct Waiting {
     pub(super) audited: Option<Audited>,
 }
 
+/// Tells the node if an operator stops waiting before the request has ended.
+struct Caller<'a> {
+    handle: &'a NodeHandle,
+    tag: u64,
+}
+
+impl Drop for Caller<'_> {
+    fn drop(&mut self) {
+        let Self { handle, tag } = *self;
+        let unanswered = handle.0.queues.borrow_mut().admin_requests.remove(&tag);
+        if unanswered.is_some() {
+            handle.notify(NodeInput::CallerGone { tag });
+        }
+    }
+}
+
 impl Client {
     /// Whether a reply may be sent beside a step, if so many inputs have been stepped.
     fn is_in_step(&self, stepped: u64) -> bool {
@@ -440,7 +456,8 @@ impl NodeHandle {
         look(self.0.node.borrow().view())
     }
 
-    /// Passes an operator's request on and waits for its end.
+    /// Passes an operator's request on and waits for its end. If the future is dropped, a
+    /// membership change that has not reached the leader is dropped too.
     ///
     /// # Errors
     /// The reason why the node refused or gave up.
@@ -469,15 +486,16 @@ impl NodeHandle {
     }
 
     async fn operate(&self, request: impl FnOnce(u64) -> NodeInput) -> Result<(), String> {
-        let answer = {
+        let (tag, answer) = {
             let mut queues = self.0.queues.borrow_mut();
             queues.last_admin += 1;
             let tag = queues.last_admin;
             let (sender, answer) = oneshot::channel();
             queues.admin_requests.insert(tag, sender);
             queues.clients.push(request(tag));
-            answer
+            (tag, answer)
         };
+        let _caller = Caller { handle: self, tag };
         self.0.disk.bell.notify_one();
         answer
             .await

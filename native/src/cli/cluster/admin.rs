@@ -5,6 +5,7 @@ mod level;
 mod may_stop;
 mod members;
 mod operator;
+mod outcome;
 mod pending;
 mod sessions;
 pub(super) mod survey;

@@ -6,6 +6,9 @@
 //! and from the oldest on, whenever the leader changes. If none is applied for a while, the follower asks the leader how
 //! much of the stream it has taken, and repeats the rest. The state machine runs each command once and in order, so a
 //! command that travels twice does no harm.
+//!
+//! A request to change the membership or to end a session is the exception: it was right for the
+//! cluster as it was then. Its command is *bound* to one leader, and is never sent to another.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -45,6 +48,8 @@ pub(super) struct Commands {
     resend_after: Span,
     /// When a follower forwards the commands that it has not sent.
     batch: Batch,
+    /// The bound commands that are not applied yet, each with its leader once there is one.
+    bound: Vec<(CommandOrigin, Option<(Term, NodeId)>)>,
 }
 
 #[derive(Clone)]
@@ -94,6 +99,7 @@ impl Commands {
             resend_at: Time::NEVER,
             resend_after: retry,
             batch: Batch::new(),
+            bound: Vec::new(),
         }
     }
 
@@ -114,6 +120,26 @@ impl Commands {
     pub(super) fn push(&mut self, origin: CommandOrigin, command: Bytes) {
         self.bytes += command.len() as u64;
         self.queue.push_back(Pending { origin, command });
+    }
+
+    /// Binds a command to the current leader, or to the next one during an election.
+    pub(super) fn bind(&mut self, origin: CommandOrigin, replica: &Replica) {
+        self.bound.push((origin, leadership(replica)));
+    }
+
+    pub(super) fn is_bound(&self, origin: CommandOrigin) -> bool {
+        self.bound.iter().any(|(it, _)| *it == origin)
+    }
+
+    /// Removes the next bound command whose leader is gone.
+    pub(super) fn take_orphan(&mut self, replica: &Replica) -> Option<CommandOrigin> {
+        let origin = self.bound.iter_mut().find_map(|(origin, leader)| {
+            let current = leadership(replica);
+            *leader = leader.or(current);
+            (*leader != current).then_some(*origin)
+        })?;
+        self.settle(origin, replica);
+        Some(origin)
     }
 
     /// Starts the stream to the leader again, from the oldest command.
@@ -140,6 +166,7 @@ impl Commands {
 
     /// Drops the commands of a connection that is gone.
     pub(super) fn forget(&mut self, conn: ConnId) {
+        self.bound.retain(|(it, _)| it.conn() != Some(conn));
         let sent = self.sent;
         let mut place = 0;
         let mut sent_left = sent;
@@ -159,9 +186,10 @@ impl Commands {
         self.sent = sent_left;
     }
 
-    /// Removes a command that has been applied. Commands are applied in the order of the queue, so the search ends at
-    /// the front unless earlier commands went with their connection.
+    /// Removes a command that has been applied or given up. Commands are applied in the order of
+    /// the queue, so the search usually ends at the front.
     pub(super) fn settle(&mut self, origin: CommandOrigin, replica: &Replica) {
+        self.bound.retain(|(it, _)| *it != origin);
         let is_it = |pending: &Pending| pending.origin == origin;
         let Some(place) = self.queue.iter().position(is_it) else {
             return;
@@ -184,7 +212,7 @@ impl Commands {
 
     /// Proposes or forwards the commands that the present leader has not got yet.
     pub(super) fn flush(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
-        let target = leader.map(|leader| (replica.raft.term(), leader));
+        let target = leadership(replica);
         if target != self.target {
             self.target = target;
             self.restart_stream();
@@ -280,6 +308,11 @@ impl Commands {
         into(self.sent as u64);
         into(self.queue.len() as u64);
     }
+}
+
+/// The current term and its leader, if that is known.
+fn leadership(replica: &Replica) -> Option<(Term, NodeId)> {
+    Some((replica.raft.term(), replica.raft.leader()?))
 }
 
 /// The bytes of writes that a member may have under way. The windows of all members fit into what a leader may have

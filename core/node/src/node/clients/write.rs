@@ -73,13 +73,15 @@ impl Clients {
         unknown.retain(|(id, _)| request.met.iter().all(|(met, _)| met != id));
         unknown.truncate(NEW_MEMBERS);
         let request = WriteRequest::Reconfig(request);
-        if unknown.is_empty() {
-            return self.write(conn, attachment, tag, &request, replica);
-        }
         let (number, command) = match self.accept_write(conn, attachment, tag, &request, replica) {
             Ok(write) => write,
             Err(error) => return self.refuse(conn, tag, None, error, replica),
         };
+        let origin = CommandOrigin::Write { conn, number };
+        self.commands.bind(origin, replica);
+        if unknown.is_empty() && !self.held.holds(conn) {
+            return self.commands.push(origin, command);
+        }
         self.held.hold(conn, number, command, unknown.len());
         for (id, address) in unknown {
             let absent = learners.contains(&id).then_some(ReplicaId::NOT_STARTED);

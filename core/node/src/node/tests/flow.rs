@@ -2,6 +2,7 @@
 
 mod catching_up;
 mod deadlines;
+mod dropped_requests;
 mod large;
 mod memory;
 mod removals;
@@ -46,6 +47,7 @@ struct Trio {
     snapshots_sent: Vec<LogId>,
     replies: usize,
     errors: Vec<Error>,
+    expected_hangup: Option<CloseCause>,
     /// The results of operators' requests, with their tags.
     done: Vec<(u64, Result<(), String>)>,
 }
@@ -73,6 +75,7 @@ impl Trio {
             snapshots_sent: Vec::new(),
             replies: 0,
             errors: Vec::new(),
+            expected_hangup: None,
             done: Vec::new(),
         };
         let (tag, wish) = (0, Admin::Campaign);
@@ -155,6 +158,9 @@ impl Trio {
                     reason: CloseCause::Closed,
                     ..
                 } => {}
+                NodeOutput::Hangup { reason, .. } if self.expected_hangup == Some(reason) => {
+                    self.expected_hangup = None;
+                }
                 NodeOutput::Hangup { .. } | NodeOutput::Halt(_) => panic!("{output:?}"),
                 _ => {}
             }
@@ -211,9 +217,14 @@ impl Trio {
 
     /// The same, after the far member has handled these inputs. It no longer receives anything by then.
     fn with_far_member_behind_after(inputs: impl IntoIterator<Item = NodeInput>) -> Self {
+        let inputs = Vec::from_iter(inputs);
         let mut trio = Self::new(|config| {
             (config.compact_bytes, config.keep_bytes) = (40_000, 0);
             config.snapshot_part_bytes = 400;
+            // It would drop a request if it gave up on its leader.
+            if !inputs.is_empty() && config.id == NodeId(3) {
+                config.election_min = Span::from_ms(1_000);
+            }
         });
         trio.delay_ms[FAR] = None;
         inputs.into_iter().for_each(|input| trio.tell(FAR, input));

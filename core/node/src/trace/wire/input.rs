@@ -59,6 +59,7 @@ enum Enclosed {
     RewriteSnapshot,
     OldCopy,
     SaveFailed(SaveId),
+    CallerGone(u64),
 }
 
 impl StoredInput {
@@ -112,6 +113,7 @@ impl StoredInput {
             NodeInput::RewriteSnapshot => Enclosed::RewriteSnapshot.seal(),
             NodeInput::OldCopy => Enclosed::OldCopy.seal(),
             NodeInput::SaveFailed(id) => Enclosed::SaveFailed(id).seal(),
+            NodeInput::CallerGone { tag } => Enclosed::CallerGone(tag).seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -196,6 +198,7 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::RewriteSnapshot => NodeInput::RewriteSnapshot,
         Enclosed::OldCopy => NodeInput::OldCopy,
         Enclosed::SaveFailed(id) => NodeInput::SaveFailed(id),
+        Enclosed::CallerGone(tag) => NodeInput::CallerGone { tag },
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

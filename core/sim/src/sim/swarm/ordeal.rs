@@ -201,19 +201,28 @@ impl<'a> Ordeal<'a> {
     fn set_members(&mut self) -> Flow {
         let (mut voters, learners) = (self.voters.clone(), self.learners.clone());
         voters.sort_unstable();
-        let node = self.sim.leader().ok_or(Over)?;
-        self.sim.intervene(&SimAction::Members {
-            node,
-            voters: voters.clone(),
-            learners,
-        });
+        let until = self.sim.now() + SET_UP;
         let is_done = |sim: &Sim| is_settled_with(sim, &voters);
-        self.demand(
-            Property::MajorityCommits,
-            SET_UP,
-            "the members change",
-            is_done,
-        )
+        let leadership = |sim: &Sim| sim.leader_view().map(|it| (it.id(), it.term()));
+        let mut asked = None;
+        while !is_done(self.sim) && self.sim.now() < until {
+            // A change of leader leaves the outcome unknown, so the operator asks the next one.
+            if let Some((node, term)) = leadership(self.sim)
+                && asked.replace(term) != Some(term)
+            {
+                self.sim.intervene(&SimAction::Members {
+                    node,
+                    voters: voters.clone(),
+                    learners: learners.clone(),
+                });
+            }
+            self.pass(TICK)?;
+        }
+        if is_done(self.sim) {
+            return Ok(());
+        }
+        let text = format!("not within {} ms: the members change", SET_UP.as_ms());
+        self.fail(Property::MajorityCommits, text)
     }
 
     /// Upgrades the old members one at a time, and raises the feature level.

@@ -286,7 +286,12 @@ impl Nemesis {
                 let to = Some(other).filter(|other| *other != from);
                 once(SimAction::Transfer { from, to })
             }
-            Fault::Members => once(self.other_members(aim, node, draw)),
+            // Some operators ask any member, and do not wait for long.
+            Fault::Members if (draw >> 32).is_multiple_of(4) => {
+                let request = self.other_members(aim, node, draw);
+                target.repaired(request, SimAction::CallerLeaves(node))
+            }
+            Fault::Members => once(self.other_members(aim, aim.leader.unwrap_or(node), draw)),
             Fault::Wipe => target.wipe(aim),
             Fault::Bounce => self.bounce(aim, target),
         }
@@ -321,7 +326,7 @@ impl Nemesis {
         let learners: Vec<NodeId> = learners.take(2).collect();
         ids.truncate(voters);
         SimAction::Members {
-            node: aim.leader.unwrap_or(node),
+            node,
             voters: ids,
             learners,
         }

@@ -66,7 +66,7 @@ pub(super) async fn check(
             return refusal.into_response();
         }
     };
-    // A change goes on if its client hangs up or this server stops, and then this line is the only one.
+    // A change can outlast its client or this server, and then this line is the only one.
     record("invoked");
     let response = next.run(request).await;
     match response.status() {

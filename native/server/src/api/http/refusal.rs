@@ -5,6 +5,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::ErrorReply;
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::internal::is_outcome_unknown;
+use otterkeeper_node::node::Outage;
 use otterkeeper_node::request::Error;
 
 /// Why a request is not carried out.
@@ -58,6 +60,18 @@ impl Refusal {
             _ => format!("{path}: {error}"),
         };
         Self::new(code, error.name(), message)
+    }
+
+    /// The error with which the node has ended a membership change, or the end of a session.
+    pub(super) fn of_change(why: String) -> Self {
+        if is_outcome_unknown(&why) {
+            let name = Error::OutcomeUnknown.name();
+            Self::new(StatusCode::SERVICE_UNAVAILABLE, name, why)
+        } else if why == Outage::NoLeader.to_string() {
+            Self::unavailable(why)
+        } else {
+            Self::conflict(why)
+        }
     }
 
     pub(super) fn no_member(id: NodeId) -> Self {

@@ -110,6 +110,23 @@ pub(super) async fn on_node<T: Send + 'static>(
     answer.await.unwrap_or_else(|_| Err(stopping()))
 }
 
+/// Like [`on_node`], but the work is dropped if the HTTP client closes its connection.
+pub(super) async fn while_caller_waits<T: Send + 'static>(
+    site: &SiteHandle,
+    does: impl AsyncFnOnce(Rc<Site>, NodeHandle) -> Result<T, Refusal> + Send + 'static,
+) -> Result<T, Refusal> {
+    // The handler's future holds the sender, and is dropped with the connection.
+    let (_waiting, gone) = oneshot::channel::<()>();
+    on_node(site, async move |site, hub| {
+        tokio::select! {
+            biased;
+            _ = gone => Err(Refusal::unavailable("the caller has left")),
+            outcome = does(site, hub) => outcome,
+        }
+    })
+    .await
+}
+
 /// The answer of a route that is older than `/api/v1`: plain text, with one code for all that the cluster refuses.
 pub(super) fn in_text(outcome: Result<(), Refusal>) -> Response {
     match outcome {

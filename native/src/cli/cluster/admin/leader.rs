@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use otterkeeper_api::legacy::Status;
 use otterkeeper_api::members::Members;
+use otterkeeper_node::internal::is_outcome_unknown;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use tokio::time::{Instant, sleep};
 
@@ -31,7 +32,6 @@ pub(super) struct Leader<'a> {
     server: String,
     pub(super) id: Option<u64>,
     cluster: Option<String>,
-    pub(super) level: Option<u32>,
     pub(super) newest_level: Option<u32>,
     /// All servers that were found with it.
     known: Vec<String>,
@@ -80,7 +80,6 @@ impl<'a> Leader<'a> {
             server,
             id: status.summary.id,
             cluster: status.summary.cluster.clone(),
-            level: status.summary.feature_level,
             newest_level: status.summary.newest_feature_level,
             known: reachable(answers).map(|(at, _)| at.clone()).collect(),
             waits_for: status.waits_for.clone(),
@@ -101,6 +100,11 @@ impl<'a> Leader<'a> {
             access: self.access.clone(),
         })
         .await
+    }
+
+    pub(super) async fn status(&self) -> Option<Status> {
+        let answer = status_of(self.access, &self.server).await;
+        Some(answer.and_then(Answer::read).ok()?.status)
     }
 
     pub(super) async fn successor(&self) -> Option<Self> {
@@ -124,6 +128,10 @@ impl<'a> Leader<'a> {
         match exchange_within(limit, &access, &self.server, (method, path), &[]).await {
             Ok((200 | 204, body)) => Ok(body),
             Ok((307, _)) => Err(Failed(1, "the leader has changed: try again".into())),
+            Ok((_, why)) if is_outcome_unknown(&said(&why)) => Err(Failed(
+                UNREACHABLE,
+                format!("{}; see `otterkeeper cluster status`", said(&why)),
+            )),
             Ok((_, why)) => Err(Failed(1, said(&why))),
             Err(why) => Err(Failed(
                 UNREACHABLE,

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::leader::{Leader, at_leader};
 use super::operator::{Failed, Operator};
+use super::outcome::Goal;
 use super::pending;
 use super::survey::statuses;
 use crate::cli::console::failure::MISUSED;
@@ -141,7 +142,7 @@ impl Add {
         } else {
             MemberRole::Voter
         };
-        pending::change(leader, id, Some(role), &path).await?;
+        pending::change(leader, id, Goal::Role(role), &path).await?;
         Ok(format!("member {id} is a {role}"))
     }
 
@@ -230,24 +231,22 @@ fn obstacle(
 pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> {
     at_leader(operator, async |leader| {
         // The new server may have another address, which the leader knows only from its greeting.
-        let begun = Instant::now();
-        while begun.elapsed() < ALL_HAVE_GREETED
-            && leader
-                .members()
-                .await?
-                .waiting
-                .iter()
-                .all(|it| it.id != *id)
-        {
+        let until = Instant::now() + ALL_HAVE_GREETED;
+        let address = loop {
+            let waiting = leader.members().await?.waiting;
+            let new = waiting.into_iter().find(|it| it.id == *id);
+            if new.is_some() || Instant::now() >= until {
+                break new.map(|it| it.address).filter(|it| !it.is_empty());
+            }
             sleep(ASK_EVERY).await;
-        }
+        };
         match pending::resume(leader, *id).await {
             Some(outcome) => outcome?,
             None => {
                 pending::change(
                     leader,
                     *id,
-                    Some(MemberRole::Voter),
+                    Goal::Replacement(address),
                     &format!("/api/v1/members/{id}/replace"),
                 )
                 .await?
@@ -259,9 +258,7 @@ pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> 
 
 pub(super) fn cancel(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> {
     at_leader(operator, async |leader| {
-        leader
-            .ask("POST", &format!("/api/v1/members/{id}/cancel"))
-            .await?;
+        let leader = pending::cancel(leader, *id).await?;
         let members = leader.members().await?.members;
         let role = members
             .iter()
@@ -282,7 +279,7 @@ pub(super) fn promote(
         pending::change(
             leader,
             id,
-            Some(MemberRole::Voter),
+            Goal::Role(MemberRole::Voter),
             &format!("/api/members/{id}?force={}", force.force),
         )
         .await?;
@@ -301,7 +298,7 @@ pub(super) fn remove(
         pending::change(
             leader,
             id,
-            None,
+            Goal::Removal,
             &format!("/api/members/{id}?force={}", force.force),
         )
         .await?;

@@ -5,10 +5,12 @@ use core::time::Duration;
 use indicatif::{HumanBytes, HumanDuration};
 use otterkeeper_api::members::{Member, Members, PendingChange, STILL_PENDING, still_pending};
 use otterkeeper_api::names::MemberRole;
+use otterkeeper_node::internal::is_outcome_unknown;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::leader::Leader;
 use super::operator::Failed;
+use super::outcome::{Goal, Request};
 use crate::cli::console::failure::UNREACHABLE;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
@@ -16,24 +18,6 @@ const ASK_LIMIT: Duration = Duration::from_secs(2);
 const PRINT_EVERY: Duration = Duration::from_secs(2);
 /// A little more than the minute after which a server stops waiting, so that its reason is shown.
 const NO_PROGRESS: Duration = Duration::from_secs(65);
-/// Below this feature level, a list of members does not show whether a change is complete.
-const PENDING_LEVEL: u32 = 4;
-
-/// A change that was asked for. No role means that the server is not a member.
-#[derive(Clone, Copy)]
-struct Request {
-    leader: Option<u64>,
-    before: Option<MemberRole>,
-    goal: Option<MemberRole>,
-}
-
-impl Request {
-    /// Whether a later leader shows the change as made. The one that was asked may never reply,
-    /// for example if it was removed while it was cut off.
-    fn is_completed_by(self, leader: Option<u64>, role: Option<MemberRole>) -> bool {
-        leader != self.leader && role == self.goal && role != self.before
-    }
-}
 
 fn role_of(members: &[Member], id: u64) -> Option<MemberRole> {
     members.iter().find(|it| it.id == id).map(|it| it.role)
@@ -43,6 +27,8 @@ struct Watch<'a> {
     leader: Leader<'a>,
     id: u64,
     request: Option<Request>,
+    /// Whether the member that was asked has dropped the request, with an unknown outcome.
+    is_dropped: bool,
     last: Option<PendingChange>,
     moved_at: Instant,
     /// When the last line was printed.
@@ -51,24 +37,19 @@ struct Watch<'a> {
     first: Option<(Instant, u64)>,
 }
 
-/// Sends the request that gives member `id` the role `goal`, or removes it, and waits for that.
+/// Sends the request for a change of member `id`, and waits for its outcome.
 pub(super) async fn change(
     leader: &Leader<'_>,
     id: u64,
-    goal: Option<MemberRole>,
+    goal: Goal,
     path: &str,
 ) -> Result<(), Failed> {
+    let method = match goal {
+        Goal::Removal => "DELETE",
+        _ => "POST",
+    };
     let mut watch = Watch::new(leader, id);
-    if leader.level >= Some(PENDING_LEVEL)
-        && let Ok(Ok(all)) = timeout(ASK_LIMIT, leader.members()).await
-    {
-        watch.request = Some(Request {
-            leader: leader.id,
-            before: role_of(&all.members, id),
-            goal,
-        });
-    }
-    let method = if goal.is_some() { "POST" } else { "DELETE" };
+    watch.request = leader.status().await.map(|it| Request::new(id, goal, it));
     let failed = tokio::select! {
         reply = leader.ask_within(Duration::MAX, method, path) => match reply {
             Ok(_) => return Ok(()),
@@ -77,10 +58,39 @@ pub(super) async fn change(
         outcome = watch.follow() => return outcome,
     };
     // The change outlives the leader that was asked.
-    if watch.last.is_some() && (failed.0 == UNREACHABLE || failed.1.contains(STILL_PENDING)) {
+    let is_pending =
+        watch.last.is_some() && (failed.0 == UNREACHABLE || failed.1.contains(STILL_PENDING));
+    watch.is_dropped = watch.request.is_some() && is_outcome_unknown(&failed.1);
+    if is_pending || watch.is_dropped {
         return watch.follow().await;
     }
     Err(failed)
+}
+
+/// Cancels the pending change of member `id`, and returns the leader that has confirmed it.
+pub(super) async fn cancel<'a>(leader: &Leader<'a>, id: u64) -> Result<Leader<'a>, Failed> {
+    let before = leader.status().await;
+    let path = format!("/api/v1/members/{id}/cancel");
+    let Err(failed) = leader.ask("POST", &path).await else {
+        return Ok(leader.clone());
+    };
+    let mut watch = Watch::new(leader, id);
+    watch.request = before
+        .filter(|_| is_outcome_unknown(&failed.1))
+        .map(|it| Request::new(id, Goal::Cancellation, it));
+    while watch.request.is_some() && watch.moved_at.elapsed() < NO_PROGRESS {
+        sleep(ASK_EVERY).await;
+        watch.ask().await;
+        if let Some(is_made) = watch.is_made().await {
+            return is_made.then_some(watch.leader).ok_or_else(not_made);
+        }
+    }
+    Err(failed)
+}
+
+fn not_made() -> Failed {
+    let why = "the leader changed, and the new one has not made the change: run the command again";
+    Failed(1, why.into())
 }
 
 /// Waits for the change that an earlier command began, if it is still making `id` a voter.
@@ -129,6 +139,7 @@ impl<'a> Watch<'a> {
             leader: leader.clone(),
             id,
             request: None,
+            is_dropped: false,
             last: None,
             moved_at: now,
             printed_at: now,
@@ -149,12 +160,13 @@ impl<'a> Watch<'a> {
                 continue;
             };
             let role = role_of(&members, id);
-            let is_completed = self
-                .request
-                .is_some_and(|it| it.is_completed_by(self.leader.id, role));
             match (pending.into_iter().find(|it| it.id == id), &self.last) {
-                (None, None) if is_completed => return Ok(()),
-                (None, None) => {}
+                (None, None) => match self.is_made().await {
+                    Some(true) => return Ok(()),
+                    // A member that has not replied may yet pass the request on.
+                    Some(false) if self.is_dropped => return Err(not_made()),
+                    _ => {}
+                },
                 (Some(now), last) if last.as_ref().is_none_or(|it| it.role == now.role) => {
                     self.note(now)
                 }
@@ -173,6 +185,11 @@ impl<'a> Watch<'a> {
             let why = "timed out; `otterkeeper cluster status` shows whether the change was made";
             Failed(UNREACHABLE, why.into())
         })
+    }
+
+    async fn is_made(&mut self) -> Option<bool> {
+        let request = self.request.as_mut()?;
+        request.is_made(&self.leader.status().await?)
     }
 
     /// The members according to the leader. If it no longer leads, the next call asks its
@@ -242,22 +259,6 @@ impl<'a> Watch<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_a_new_role_under_a_new_leader_completes_a_request() {
-        let (voter, learner) = (Some(MemberRole::Voter), Some(MemberRole::Learner));
-        let request = |before, goal| Request {
-            leader: Some(1),
-            before,
-            goal,
-        };
-        assert!(request(voter, None).is_completed_by(Some(2), None));
-        assert!(!request(voter, None).is_completed_by(Some(1), None));
-        assert!(!request(None, voter).is_completed_by(Some(2), learner));
-        // A replacement looks the same before and after, and so does an unknown member.
-        assert!(!request(voter, voter).is_completed_by(Some(2), voter));
-        assert!(!request(None, None).is_completed_by(Some(2), None));
-    }
 
     #[test]
     fn a_blocked_promotion_names_both_conditions() {

@@ -13,6 +13,7 @@ use otterkeeper_api::clients::{
     EndQuery, LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery,
 };
 use otterkeeper_node::base::id::{NodeId, SessionId};
+use otterkeeper_node::internal::is_outcome_unknown;
 use otterkeeper_node::request::Error;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
@@ -20,7 +21,7 @@ use tokio::time::timeout;
 use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchPlace};
 use crate::api::http::input::{Params, check_path};
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{SiteHandle, may_read, on_node};
+use crate::api::http::site::{SiteHandle, may_read, on_node, while_caller_waits};
 
 /// How long the cluster may take to commit the end of a session.
 const END_LIMIT: Duration = Duration::from_secs(10);
@@ -64,12 +65,13 @@ pub(in crate::api::http) async fn end_session(
         let why = "only `otterkeeper dev` expires a session at once: a lock could get two holders";
         return Err(Refusal::bad_request(why));
     }
-    on_node(&site, async move |_, hub| {
+    while_caller_waits(&site, async move |_, hub| {
         if let Some(outage) = hub.with_view(|view| view.outage()) {
             return Err(Refusal::unavailable(outage.to_string()));
         }
         match timeout(END_LIMIT, hub.end_session(session, now)).await {
             Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
+            Ok(Err(why)) if is_outcome_unknown(&why) => Err(Refusal::of_change(why)),
             Ok(Err(_)) if hub.with_view(|view| view.machine().session(session).is_none()) => {
                 let why = format!("there is no session {}", session.0);
                 Err(Refusal::new(
@@ -78,9 +80,9 @@ pub(in crate::api::http) async fn end_session(
                     why,
                 ))
             }
-            Ok(Err(why)) => Err(Refusal::conflict(why)),
+            Ok(Err(why)) => Err(Refusal::of_change(why)),
             Err(_) => Err(Refusal::unavailable(
-                "the cluster did not respond in time: the session may still be ended",
+                "the cluster did not respond in time: the session may or may not have been ended",
             )),
         }
     })

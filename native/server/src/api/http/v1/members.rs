@@ -13,7 +13,7 @@ use bytes::Bytes;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
-use otterkeeper_node::internal::awaited_voters;
+use otterkeeper_node::internal::{awaited_voters, is_outcome_unknown};
 use otterkeeper_node::lifecycle::ChangeCheck;
 use otterkeeper_node::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep};
 use crate::api::cluster_report::standing_name;
 use crate::api::http::input::{Params, from_json};
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{Site, SiteHandle, in_text, on_node, running};
+use crate::api::http::site::{Site, SiteHandle, in_text, running, while_caller_waits};
 use crate::api::settled_members;
 use crate::driver::NodeHandle;
 use crate::os::address::host_port_of;
@@ -140,7 +140,7 @@ pub(in crate::api::http) async fn put(
         let why = "a new member needs a `url` of the form ws://HOST:PORT";
         return Err(Refusal::bad_request(why));
     }
-    on_node(&state.0, move |site, hub| {
+    while_caller_waits(&state.0, move |site, hub| {
         set_member(site, hub, NodeId::of_server(id), wanted)
     })
     .await?;
@@ -158,7 +158,7 @@ pub(in crate::api::http) async fn promote(
         learner: false,
         force,
     };
-    on_node(&state.0, move |site, hub| {
+    while_caller_waits(&state.0, move |site, hub| {
         set_member(site, hub, NodeId::of_server(id), wanted)
     })
     .await?;
@@ -170,7 +170,7 @@ pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
 ) -> Result<Json<api::Member>, Refusal> {
-    on_node(&state.0, move |site, hub| {
+    while_caller_waits(&state.0, move |site, hub| {
         replace_member(site, hub, NodeId::of_server(id))
     })
     .await?;
@@ -183,9 +183,9 @@ pub(in crate::api::http) async fn cancel(
     Path(id): Path<u64>,
 ) -> Result<StatusCode, Refusal> {
     let id = NodeId::of_server(id);
-    on_node(&site, async move |site, hub| {
+    while_caller_waits(&site, async move |site, hub| {
         let request = check(&site, &hub, |check| check.cancel(id)).map_err(Refusal::conflict)?;
-        outcome(&hub, id, request).await.map_err(Refusal::conflict)
+        outcome(&hub, id, request).await.map_err(Refusal::of_change)
     })
     .await?;
     Ok(StatusCode::NO_CONTENT)
@@ -202,7 +202,7 @@ pub(in crate::api::http) async fn delete(
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
 ) -> Result<StatusCode, Refusal> {
-    on_node(&site, move |site, hub| {
+    while_caller_waits(&site, move |site, hub| {
         remove_member(site, hub, NodeId::of_server(id), force)
     })
     .await?;
@@ -215,7 +215,7 @@ pub(in crate::api::http) async fn set_by_query(
     Path(id): Path<u64>,
     Query(wanted): Query<NewMember>,
 ) -> Response {
-    let done = on_node(&site, move |site, hub| {
+    let done = while_caller_waits(&site, move |site, hub| {
         set_member(site, hub, NodeId::of_server(id), wanted)
     });
     in_text(done.await)
@@ -227,7 +227,7 @@ pub(in crate::api::http) async fn remove_by_query(
     Path(id): Path<u64>,
     Query(ForceQuery { force }): Query<ForceQuery>,
 ) -> Response {
-    let done = on_node(&site, move |site, hub| {
+    let done = while_caller_waits(&site, move |site, hub| {
         remove_member(site, hub, NodeId::of_server(id), force)
     });
     in_text(done.await)
@@ -251,7 +251,7 @@ async fn set_member(
     let (joining, leaving) = (vec![member], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &hub, id, request, wanted.force).await;
-    changed.map_err(Refusal::conflict)
+    changed.map_err(Refusal::of_change)
 }
 
 async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
@@ -261,7 +261,7 @@ async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(
     let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &hub, id, request, false).await;
-    changed.map_err(Refusal::conflict)
+    changed.map_err(Refusal::of_change)
 }
 
 async fn remove_member(
@@ -274,7 +274,7 @@ async fn remove_member(
     let (joining, leaving) = (Vec::new(), vec![id]);
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &hub, id, request, force).await;
-    changed.map_err(Refusal::conflict)
+    changed.map_err(Refusal::of_change)
 }
 
 /// Makes a change. It fails if another one comes first, which the operator has not seen; but it is tried again
@@ -315,8 +315,10 @@ async fn change(
         let met_another = [Error::BadVersion, Error::ReconfigInProgress]
             .iter()
             .any(|it| why == it.to_string());
-        // Trying again would undo a cancellation.
-        if !met_another && hub.with_view(|view| view.machine().has_lasting_changes()) {
+        // Trying again would undo a cancellation, or take the request to another leader.
+        let is_final = is_outcome_unknown(&why)
+            || !met_another && hub.with_view(|view| view.machine().has_lasting_changes());
+        if is_final {
             return Err(why);
         }
         let (is_same, is_newer) = hub.with_view(|view| {
