@@ -5,7 +5,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::thread::sleep;
 
-use otterkeeper_tests::process::{Cluster, metric, wait_for_success, wait_until};
+use otterkeeper_tests::process::{Cluster, Signal, metric, signal, wait_for_success, wait_until};
 
 use super::lifecycle::{doctor, get, wait_for_state};
 
@@ -92,6 +92,70 @@ fn the_override_keeps_the_data_and_needs_the_right_entry() {
         }
     }
     cluster.command(0, "create /later");
+}
+
+/// What `recover` prints with these arguments, on the directories of these members.
+fn inspect(cluster: &Cluster, argument: &str, numbers: &[usize]) -> String {
+    let data = |number: &usize| format!("--data={}", cluster.data(*number).display());
+    let directories = Vec::from_iter(numbers.iter().map(data));
+    let mut args = vec!["recover", argument];
+    args.extend(directories.iter().map(String::as_str));
+    String::from_utf8(wait_for_success(&args).stdout).unwrap()
+}
+
+#[test]
+fn an_old_copy_of_a_sole_voter_stays_marked_and_keeps_its_writes() {
+    let mut cluster = Cluster::prepare_secure(3, "");
+    let addresses = [0, 1, 2].map(|number| cluster.member(number).http.clone());
+    cluster.set_addresses(&addresses[..1]);
+    cluster.run(0);
+    cluster.command(0, "create /early");
+    cluster.stop(0);
+    let put_back = cluster.copy(0);
+
+    // A real cluster of one serves, whoever else its peer list names.
+    cluster.set_addresses(&addresses);
+    cluster.run_all();
+    cluster.command(0, "create /alone");
+    for number in [1, 2] {
+        let add = format!("cluster add {} ws://{}", number + 1, addresses[number]);
+        cluster.command(0, &add);
+    }
+    // The copy's own entries must not reach the index that it is accused of lacking.
+    for _ in 0..5 {
+        cluster.command(0, "put /later yes");
+    }
+    // Members share what was acknowledged in their pings, and show nothing of it.
+    sleep(Duration::from_secs(3));
+    cluster.kill(0);
+    put_back();
+    let signal_others =
+        |cluster: &Cluster, it| (1..3).for_each(|at| signal(cluster.process(at), it));
+    signal_others(&cluster, Signal::STOP);
+    cluster.run(0);
+    cluster.command(0, "create /astray");
+    signal_others(&cluster, Signal::CONT);
+    wait_for_state(&cluster, 0, "old-copy");
+
+    (0..3).for_each(|number| cluster.kill(number));
+    cluster.run(0);
+    wait_for_state(&cluster, 0, "old-copy");
+    assert_eq!(metric(&addresses[0], "has_leader"), Some(0));
+    cluster.stop(0);
+
+    let file = cluster.folder().join("copy.jsonl");
+    inspect(&cluster, &format!("--export={}", file.display()), &[0]);
+    assert!(fs::read_to_string(file).unwrap().contains("astray"));
+    let alone = inspect(&cluster, "--check", &[0]);
+    assert!(
+        alone.contains("marked old-copy") && !alone.contains("Recover"),
+        "{alone}"
+    );
+    let both = inspect(&cluster, "--check", &[0, 1]);
+    assert!(
+        both.contains(&format!("Recover {}:", cluster.data(1).display())),
+        "{both}"
+    );
 }
 
 #[test]

@@ -48,8 +48,8 @@ use self::clones::Twin;
 use self::contacts::Contacts;
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
-use self::old_copies::Acknowledged;
 pub use self::old_copies::Mark;
+use self::old_copies::{Acknowledged, Served};
 pub use self::record::{
     Cluster, Founder, History, Mirror, Origin, Ports, Record, Stage, State, Uid,
 };
@@ -78,8 +78,7 @@ pub struct Lifecycle {
     started: Time,
     now: Time,
     has_stopped: bool,
-    /// Whether this process has known a leader.
-    has_served: bool,
+    served: Served,
     /// Whether it started at another address than the configuration had for it, once that is known.
     has_moved: Option<bool>,
     twins: BTreeMap<NodeId, Twin>,

@@ -178,6 +178,8 @@ pub struct Raft {
     timer: Timer,
     back_off: BackOff,
     wrong_clocks: WrongClocks,
+    /// Whether this replica has been found to be an old copy, whose vote must not count.
+    has_lost_vote: bool,
     membership: Membership,
     log: Log,
     disk: Disk,
@@ -292,6 +294,7 @@ impl Raft {
             },
             back_off: BackOff::new(),
             wrong_clocks: WrongClocks::default(),
+            has_lost_vote: false,
             membership,
             disk: Disk::new(log.last().index, commit, cut),
             write_due: Time::NEVER,
@@ -514,6 +517,15 @@ impl Raft {
         self.now = self.now.max(now);
         if !self.halted && !self.is_leader() && self.may_campaign() && self.is_promise_over() {
             self.become_pre_candidate(RoleReason::Asked, out);
+        }
+    }
+
+    /// Stops leading and campaigning for good. Ignoring the peers is not enough for a replica that
+    /// takes itself for the only voter.
+    pub(crate) fn give_up_vote(&mut self, out: &mut Vec<Effect>) {
+        self.has_lost_vote = true;
+        if !self.halted && !matches!(self.state, State::Follower { .. }) {
+            self.become_follower(self.vote.term, None, RoleReason::NoQuorum, out);
         }
     }
 

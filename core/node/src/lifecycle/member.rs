@@ -7,6 +7,7 @@
 use alloc::vec::Vec;
 
 use super::greeting::Greeting;
+use super::old_copies::Served;
 use super::record::State;
 use super::{Lifecycle, Output};
 use crate::base::id::NodeId;
@@ -45,7 +46,7 @@ impl Lifecycle {
 
     pub(super) fn follow_node(&mut self, node: View<'_>) {
         self.has_moved = self.has_moved.or_else(|| self.is_elsewhere(node));
-        self.has_served |= node.leader().is_some();
+        self.served = self.served.max(Served::now(node));
         self.establish_if_joined(node, None);
         self.follow_mirror(node);
         let level = self.level(Some(node));

@@ -25,6 +25,29 @@ impl Mark {
     }
 }
 
+/// The strongest evidence since this process started that its data is in use.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Served {
+    /// It has known no leader.
+    Never,
+    /// It has led as the only voter, which an old copy does too, before any handshake.
+    Alone,
+    /// It has been in a quorum with another member.
+    WithOthers,
+}
+
+impl Served {
+    pub(super) fn now(node: View<'_>) -> Self {
+        let members = node.configuration();
+        let mut voters = members.voters().chain(members.old_voters());
+        match node.leader() {
+            None => Self::Never,
+            Some(leader) if leader == node.id() && voters.all(|id| id == leader) => Self::Alone,
+            Some(_) => Self::WithOthers,
+        }
+    }
+}
+
 /// The last committed entry that each member's replica is known to have acknowledged.
 #[derive(Default)]
 pub(super) struct Acknowledged(BTreeMap<Mark, Index>);
@@ -92,10 +115,10 @@ impl Lifecycle {
         if !is_about_us || last >= commit {
             return Ok(());
         }
-        let has_served = self.has_served || node.leader().is_some();
+        let served = self.served.max(Served::now(node));
         // A clone of the cluster has the same replicas, but its entries are not ours.
         let may_be_clone = self.is_at_unknown_address(peer, node);
-        if may_be_clone && has_served {
+        if may_be_clone && served != Served::Never {
             let sentence = format!(
                 "{} claims to be member {}, and knows of entries that this cluster lacks: stop it \
                  if it is a clone. If it is that member, this one is an old copy",
@@ -112,7 +135,7 @@ impl Lifecycle {
                  stop it and start this server again with its data. Otherwise, {sentence}",
                 peer.address, peer.from
             ));
-        } else if self.settings.authenticates_peers && !has_served {
+        } else if self.settings.authenticates_peers && served != Served::WithOthers {
             self.amend(Output::Store, |own| own.forgotten = Some(commit));
             self.emit(Output::Tell(NodeInput::OldCopy));
             self.announce();

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::contacts::Contacts;
 use super::import_rules::AFTER_A_RERUN;
-use super::old_copies::Acknowledged;
+use super::old_copies::{Acknowledged, Served};
 use super::record::{Cluster, History, Origin, Record, Stage, State, Uid};
 use super::settings::{Intent, Settings};
 use super::take_over::TakeOver;
@@ -53,7 +53,7 @@ impl Lifecycle {
             started: now,
             now,
             has_stopped: false,
-            has_served: false,
+            served: Served::Never,
             has_moved: None,
             twins: BTreeMap::new(),
             contacts: Contacts::default(),

@@ -137,12 +137,15 @@ fn pings_name_only_the_replicas_of_members() {
 #[test]
 fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
     // The outcome is whether the server remembers, stops, or raises the alarm.
-    for (is_authenticated, has_served, address, outcome) in [
-        (true, false, "two:1", [true, false, false]),
-        (false, false, "two:1", [false, true, false]),
-        (true, true, "two:1", [false, true, false]),
-        (true, false, "clone:1", [false, true, false]),
-        (true, true, "clone:1", [false, false, true]),
+    for (is_authenticated, served, address, outcome) in [
+        (true, Served::Never, "two:1", [true, false, false]),
+        (true, Served::Alone, "two:1", [true, false, false]),
+        (false, Served::Never, "two:1", [false, true, false]),
+        (false, Served::Alone, "two:1", [false, true, false]),
+        (true, Served::WithOthers, "two:1", [false, true, false]),
+        (true, Served::Never, "clone:1", [false, true, false]),
+        (true, Served::Alone, "clone:1", [false, false, true]),
+        (true, Served::WithOthers, "clone:1", [false, false, true]),
     ] {
         let greeting = Greeting {
             expected: Some(Uid(0)),
@@ -152,14 +155,14 @@ fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
         };
         let life = after_change(&[greeting], 1, |life| {
             life.settings.authenticates_peers = is_authenticated;
-            life.has_served = has_served;
+            life.served = served;
         });
         let found = [
             life.is_old_copy(),
             life.has_stopped,
             life.twin_alarm().is_some(),
         ];
-        assert_eq!(found, outcome, "{is_authenticated} {has_served} {address}");
+        assert_eq!(found, outcome, "{is_authenticated} {served:?} {address}");
     }
 }
 

@@ -83,7 +83,10 @@ impl Node {
             }
             NodeInput::RewriteSnapshot => self.snapshots.rewrite(),
             NodeInput::SaveFailed(id) => self.snapshots.save_failed(id, replica),
-            NodeInput::OldCopy => replica.barred = Some(Outage::OldCopy),
+            NodeInput::OldCopy => {
+                replica.barred = Some(Outage::OldCopy);
+                replica.raft.give_up_vote(effects);
+            }
             NodeInput::Yield => replica.barred = Some(Outage::Yielded),
             NodeInput::PeerPromise { peer, length } => {
                 replica.raft.set_peer_promise(replica.now, peer, length)

@@ -401,6 +401,7 @@ impl Raft {
     /// replaced and whose clock is not known to be wrong.
     pub(super) fn may_campaign(&self) -> bool {
         self.may_vote()
+            && !self.has_lost_vote
             && self.installing.is_none()
             && self.now < self.stall_due()
             && !self.leaves_election_to_others()

@@ -6,11 +6,11 @@ mod survivor;
 
 use core::time::Duration;
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, bail};
-use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::id::{Index, LogId, NodeId, ReplicaId};
 use otterkeeper_node::members::{Member, MemberRole};
 use otterkeeper_server::os;
 use otterkeeper_server::storage::identity::Identity;
@@ -113,34 +113,55 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
         match Survivor::read(path).and_then(|it| it.check_recoverable().map(|()| it)) {
             Ok(it) => {
                 let (id, last) = (it.identity.node, it.last_entry());
-                writeln!(out, "{}: member {id}, {last}", path.display())?;
-                usable.push((
-                    it.last(),
-                    it.identity.cluster.map(|cluster| cluster.id),
+                let mark = it.forgotten.map_or_else(String::new, |entry| {
+                    format!(", marked old-copy: it acknowledged entry {entry}, and lost it")
+                });
+                writeln!(out, "{}: member {id}, {last}{mark}", path.display())?;
+                usable.push(Candidate {
                     path,
-                ));
+                    last: it.last().0,
+                    forgotten: it.forgotten,
+                    cluster: it.identity.cluster.map(|cluster| cluster.id.number()),
+                });
             }
             Err(error) => writeln!(out, "{}: {error:#}", path.display())?,
         }
     }
-    let Some((_, cluster, best)) = usable.iter().rev().max_by_key(|(last, ..)| last.0) else {
+    // An old copy that has elected itself can have the highest term, but in a history of its own.
+    let rank = |it: &&Candidate<'_>| (it.forgotten.is_none(), it.last);
+    let Some(best) = usable.iter().rev().max_by_key(rank) else {
         bail!("no directory can be recovered");
     };
-    if usable.iter().any(|(_, other, _)| other != cluster) {
+    if usable.iter().any(|it| it.cluster != best.cluster) {
         bail!("these directories belong to different clusters, so their logs cannot be compared");
     }
-    match paths.len() {
-        1 => writeln!(
-            out,
+    let path = best.path.display();
+    let advice = match usable.iter().filter_map(|it| it.forgotten).max() {
+        Some(_) if best.forgotten.is_some() => format!(
+            "{path} is an old copy, and lacks acknowledged writes. Use it only if no member has a \
+             directory without that mark."
+        ),
+        Some(entry) if best.last.index < entry => format!(
+            "{path} has the most recent log apart from old copies, but it lacks entry {entry} too. \
+             Look for another directory, or compare these with --export."
+        ),
+        Some(_) => format!("Recover {path}: it has the most recent log apart from old copies."),
+        None if paths.len() == 1 => {
             "Recover the member with the highest term, and among those the highest entry index."
-        )?,
-        _ => writeln!(
-            out,
-            "Recover {}: no other directory has a more recent log.",
-            best.display()
-        )?,
-    }
+                .into()
+        }
+        None => format!("Recover {path}: no other directory has a more recent log."),
+    };
+    writeln!(out, "{advice}")?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// A directory that `--check` has found to be recoverable.
+struct Candidate<'a> {
+    path: &'a Path,
+    last: LogId,
+    forgotten: Option<Index>,
+    cluster: Option<ReplicaId>,
 }
 
 /// Two clusters with the same znodes must not serve beside each other unnoticed.

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, bail};
-use otterkeeper_node::base::id::LogId;
+use otterkeeper_node::base::id::{Index, LogId};
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::Boot;
@@ -20,6 +20,8 @@ pub(super) struct Survivor {
     pub(super) boot: Boot,
     /// The last members that it knew.
     pub(super) members: Configuration,
+    /// If it is marked as an old copy: the entry that it has acknowledged, but lacked.
+    pub(super) forgotten: Option<Index>,
 }
 
 pub(super) fn unusable(path: &Path) -> String {
@@ -36,10 +38,12 @@ impl Survivor {
             let boot = Store::read(path, &identity)?;
             let members = configuration_of(&boot)
                 .context("its cluster never had a leader, so there is nothing to recover")?;
+            let forgotten = identity.record(path)?.history().and_then(|it| it.forgotten);
             Ok(Self {
                 identity,
                 boot,
                 members,
+                forgotten,
             })
         };
         read().with_context(|| unusable(path))

@@ -140,7 +140,8 @@ impl World {
     }
 
     fn acknowledged(&mut self, id: NodeId, zxid: Index) {
-        let Some((cluster, view)) = self.server(id).cluster().zip(self.view(id)) else {
+        let cluster = self.server(id).run.as_ref().and_then(|it| it.cluster);
+        let Some((cluster, view)) = cluster.zip(self.view(id)) else {
             return;
         };
         let level = view.machine().features();

@@ -38,6 +38,8 @@ pub(super) struct Server {
     pub(super) disk: Disk,
     /// Whether the record and the disk were put back from an older image.
     pub(super) is_old_copy: bool,
+    /// The cluster in which that image runs, if it can commit entries without the real one.
+    pub(super) fork: Option<Uid>,
     pub(super) run: Option<Run>,
     /// The state in which the last start was refused.
     pub(super) refused: Option<Status>,
@@ -69,6 +71,7 @@ impl Server {
             record: None,
             disk: Disk::new(FAST_DISK),
             is_old_copy: false,
+            fork: None,
             run: None,
             refused: None,
             fuse: None,
@@ -186,6 +189,7 @@ impl World {
         self.log(id, "gets an empty disk");
         let server = self.server_mut(id);
         (server.record, server.refused, server.is_old_copy) = (None, None, false);
+        server.fork = None;
         server.disk = Disk::new(server.disk.profile);
     }
 
@@ -322,7 +326,7 @@ impl World {
                 format!("server {id} boots in no cluster"),
             );
         };
-        self.start_node(cluster, config);
+        self.start_node(self.server(id).fork.unwrap_or(cluster), config);
         self.tell(id, Input::Booted);
     }
 

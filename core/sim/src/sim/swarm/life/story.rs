@@ -41,6 +41,7 @@ impl World {
             let (voters, has_room) = (self.voters().len(), self.wanted.len() < SERVERS.len());
             self.main_sim()?.pass_lock();
             match self.rng.below(14) {
+                _ if self.wanted.len() == 1 && self.auto_join => self.put_back_sole_voter()?,
                 _ if voters < 3 && has_room => self.grow(2)?,
                 0 | 1 if has_room => self.grow(1)?,
                 2 if has_room => self.lose_member_during_change()?,
@@ -55,12 +56,7 @@ impl World {
                 _ => self.lose_disks()?,
             }
             self.settle()?;
-            self.clusters
-                .values_mut()
-                .for_each(|it| it.net.narrow.clear());
-            for id in SERVERS {
-                self.with_disk(id, |disk| disk.profile = FAST_DISK);
-            }
+            self.end_handicaps();
         }
         self.audit()
     }
@@ -69,6 +65,15 @@ impl World {
         self.wanted
             .extend(founders.iter().map(|id| (*id, MemberRole::Voter)));
         self.renew_lists();
+    }
+
+    fn end_handicaps(&mut self) {
+        self.clusters
+            .values_mut()
+            .for_each(|it| it.net.narrow.clear());
+        for id in SERVERS {
+            self.with_disk(id, |disk| disk.profile = FAST_DISK);
+        }
     }
 
     fn name(&mut self, episode: &str) {

@@ -4,13 +4,13 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use otterkeeper_node::lifecycle::Intent;
+use otterkeeper_node::lifecycle::{Intent, Phase, Uid};
 
 use crate::base::time::Span;
 use crate::members::MemberRole;
-use crate::sim::Property;
 use crate::sim::swarm::life::{SERVERS, World};
 use crate::sim::swarm::{Flow, Over};
+use crate::sim::{Property, SimAction};
 
 impl World {
     /// A follower's machine is rolled back. It has forgotten its votes, so it must stop.
@@ -42,6 +42,50 @@ impl World {
             self.breach(Property::ShortLogStopsStart, text);
         }
         self.lose_disk(id, self.voters());
+        Ok(())
+    }
+
+    /// A single server grows into a cluster, and is then rolled back to when it was alone. It
+    /// elects itself, and may serve until it is told. From then on, no restart may let it.
+    pub(super) fn put_back_sole_voter(&mut self) -> Flow {
+        let id = self.leader().ok_or(Over)?.id();
+        let record = self.server(id).record.clone();
+        // What the image commits contradicts the cluster, so it needs checks of its own.
+        let mut image = self.main_sim()?.clone();
+        image.intervene(&SimAction::Kill(id));
+        self.grow(2)?;
+        self.settle()?;
+        self.end_handicaps();
+        self.pass(Span::from_ms(10_000))?;
+
+        self.name("an image of the only voter");
+        self.kill(id);
+        image.run_until(self.now, u64::MAX);
+        let (fork, listed) = (Uid(self.rng.next_u64().into()), self.voters());
+        let server = self.server_mut(id);
+        server.disk = image.member(id).ok_or(Over)?.disk.clone();
+        (server.record, server.is_old_copy) = (record, true);
+        (server.fork, server.listed) = (Some(fork), listed.clone());
+        self.clusters.insert(fork, image);
+        self.may_split = Some(self.now);
+        for _ in 0..3 {
+            // Each time, it has elected itself before any member gets through.
+            self.network.cut_off.insert(id);
+            self.start(id, Intent::Serve);
+            self.pass(Span::from_ms(2_000))?;
+            self.network.cut_off.clear();
+            self.pass(Span::from_ms(3_000))?;
+            self.may_split = None;
+            let is_marked = self.status(id).is_some_and(|it| it.phase == Phase::OldCopy);
+            if !is_marked || self.view(id).is_none_or(|it| it.leader().is_some()) {
+                let text = format!("server {id} does not stand aside as an old copy");
+                self.breach(Property::ShortLogStopsStart, text);
+            }
+            self.kill(id);
+        }
+        self.lose_disk(id, listed);
+        self.clusters.remove(&fork);
+        self.writes.remove(&fork);
         Ok(())
     }
 
@@ -93,5 +137,33 @@ impl World {
             self.wipe(id);
         }
         self.demand_write("retired machines were switched on")
+    }
+}
+
+// Scripts drive nodes only. Handshakes and the mark belong to the lifecycle, which only a life runs.
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Flaw;
+
+    /// The failure of a life that consists of this one episode.
+    fn roll_back_sole_voter(seed: u64, flaw: Option<Flaw>) -> Option<&'static str> {
+        let mut world = World::new(seed, flaw);
+        world.auto_join = true;
+        world.wanted.insert(SERVERS[0], MemberRole::Voter);
+        world.renew_lists();
+        let flow = world
+            .settle()
+            .and_then(|()| world.put_back_sole_voter())
+            .and_then(|()| world.settle());
+        assert_eq!(flow.is_err(), world.outcome.failure.is_some());
+        world.outcome.failure.map(|it| it.name)
+    }
+
+    #[test]
+    fn an_old_copy_of_a_sole_voter_stands_aside_for_good() {
+        for seed in 1..=3 {
+            assert_eq!(roll_back_sole_voter(seed, None), None, "seed {seed}");
+        }
     }
 }
