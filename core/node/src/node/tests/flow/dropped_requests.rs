@@ -1,8 +1,8 @@
 //! A request to change the membership or end a session outlives neither its leader nor its caller.
 
 use super::*;
-use crate::internal::is_outcome_unknown;
 use crate::members::Change;
+use crate::node::admin::is_outcome_unknown;
 use crate::request::Reconfig;
 
 const TAG: u64 = 7;
