@@ -427,8 +427,6 @@ pub mod sim {
 
     /// Runs one seed from beginning to end.
     pub mod swarm {
-        #[doc(hidden)]
-        pub use otterkeeper_sim::sim::swarm::internal;
         pub use otterkeeper_sim::sim::swarm::{
             EVENTS, Failure, LIVENESS, LifeOutcome, Options, Outcome, Profile, Reached,
             SeedOptions, SeedOutcome, TIME, digest_of_seed, plan, plan_seed, recover, run_seed,

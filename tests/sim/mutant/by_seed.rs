@@ -11,11 +11,11 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::FailingRun;
 use otterkeeper_core::sim::Property;
-use otterkeeper_core::sim::swarm::internal::OrdealKind::{Crowd, Disaster, Fault, Upgrade};
-use otterkeeper_core::sim::swarm::internal::{
+use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
+use otterkeeper_sim::sim::swarm::internal::OrdealKind::{Crowd, Disaster, Fault, Upgrade};
+use otterkeeper_sim::sim::swarm::internal::{
     Episode, Lasting, OrdealKind, Part, Workload, simulate_part,
 };
-use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
 
 use crate::sim::script;
 use crate::sim::swarm::{run_caught, setting};
