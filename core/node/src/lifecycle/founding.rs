@@ -228,3 +228,57 @@ impl Lifecycle {
         Configuration::new(members.collect())
     }
 }
+
+/// CI's mixed clusters have only the last release, which may support every feature level.
+#[cfg(test)]
+mod tests {
+    use crate::base::id::NodeId;
+    use crate::base::time::Time;
+    use crate::config::FEATURE_LEVEL;
+    use crate::lifecycle::{Greeting, Input, Intent, Lifecycle, Settings};
+
+    const NOW: Time = Time(0);
+
+    fn empty_server(id: u64) -> Lifecycle {
+        let settings = Settings {
+            listed: [1, 2]
+                .map(|it| (NodeId(it), alloc::format!("host{it}:1")))
+                .into(),
+            ..Settings::offline(NodeId(id))
+        };
+        Lifecycle::start(settings, Intent::Serve, None, [id as u8; 32], NOW)
+    }
+
+    fn greeting(supports: u32) -> Greeting {
+        Greeting {
+            supports,
+            ..empty_server(2).greeting(NodeId(1), "", None)
+        }
+    }
+
+    /// Member 1, once it has founded a cluster with a peer that supports this level.
+    fn founder_with(supports: u32) -> Lifecycle {
+        let mut founder = empty_server(1);
+        assert!(founder.admit(NOW, &greeting(supports), None, None).is_ok());
+        founder.handle(NOW, Input::Tick, None);
+        founder
+    }
+
+    #[test]
+    fn an_older_founder_lowers_the_level_and_keeps_the_memory_budget_off() {
+        for (supports, limits_memory) in [(4, false), (FEATURE_LEVEL, true)] {
+            let founder = founder_with(supports);
+            let history = founder.record().history().expect("it has a cluster");
+            assert_eq!(history.level, supports);
+            assert_eq!(history.limits_memory, limits_memory);
+        }
+    }
+
+    #[test]
+    fn a_peer_below_the_clusters_level_is_refused() {
+        let mut founder = founder_with(FEATURE_LEVEL);
+        let outcome = founder.admit(NOW, &greeting(FEATURE_LEVEL - 1), None, None);
+        let sentence = outcome.expect_err("it is too old").sentence;
+        assert!(sentence.ends_with("upgrade member 2"), "{sentence}");
+    }
+}
