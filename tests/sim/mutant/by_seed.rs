@@ -123,6 +123,7 @@ const IN_A_LIFE: Hunts<Episode> = &[
     (Flaw::PromisesAssumedEqual, Episode::LeaderCutOff, Property::NoStaleReads),
     (Flaw::ReplacementTakenForOldCopy, Episode::ReplacementBesideLaggard, Property::NoHalt),
     (Flaw::OldCopyAdmitted, Episode::OldImage, Property::ShortLogStopsStart),
+    (Flaw::SoleVoterNotMarked, Episode::SoleVotersImage, Property::ShortLogStopsStart),
     // Ordeals find these too. Here they prove that a life exercises the same checks.
     (Flaw::ServesWithoutLease, Episode::Laggards, Property::OneHolder),
     (Flaw::SessionsSurviveRestore, Episode::Disaster, Property::NoSessionOutlivesHistory),

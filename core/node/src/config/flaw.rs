@@ -276,6 +276,12 @@ bugs! {
     /// A client has more writes in flight than its session keeps replies, and its consumers cannot
     /// tell their claims apart.
     WritesOutrunReplies = "writes-outrun-replies",
+    /// A request to change the membership or end a session is sent to every later leader.
+    RequestOutlivesLeader = "request-outlives-leader",
+    /// Such a request is still sent after its caller has left.
+    RequestOutlivesCaller = "request-outlives-caller",
+    /// An old copy that has elected itself as the only voter exits, and forgets why.
+    SoleVoterNotMarked = "sole-voter-not-marked",
 }
 
 impl Flaw {

@@ -116,6 +116,10 @@ impl Lifecycle {
             return Ok(());
         }
         let served = self.served.max(Served::now(node));
+        let served = match served {
+            Served::Alone if self.has(Flaw::SoleVoterNotMarked) => Served::WithOthers,
+            served => served,
+        };
         // A clone of the cluster has the same replicas, but its entries are not ours.
         let may_be_clone = self.is_at_unknown_address(peer, node);
         if may_be_clone && served != Served::Never {

@@ -11,7 +11,7 @@ use super::io::NodeOutput;
 use super::replica::Replica;
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
-use crate::config::{LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
+use crate::config::{Flaw, LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
 use crate::members::Change;
 use crate::raft::note::TransferEnd;
 use crate::service::command::Mirror;
@@ -125,6 +125,9 @@ impl PendingAdmin {
     /// Ends the requests that were not applied before their leader was lost. This must precede
     /// `Clients::flush`, which would send them to the next one.
     pub(super) fn drop_orphans(&mut self, clients: &mut Clients, replica: &mut Replica) {
+        if replica.config.has(Flaw::RequestOutlivesLeader) {
+            return;
+        }
         for ticket in clients.drop_orphans(replica) {
             if let Some(tag) = self.changes.remove(&ticket) {
                 let result = unknown("the leader was lost");
@@ -135,6 +138,9 @@ impl PendingAdmin {
 
     /// Ends a request that nobody waits for, unless it has been applied or is a mirror's.
     pub(super) fn caller_gone(&mut self, tag: u64, clients: &mut Clients, replica: &mut Replica) {
+        if replica.config.has(Flaw::RequestOutlivesCaller) {
+            return;
+        }
         self.changes.retain(|&ticket, &waiting| {
             let stays = waiting != tag || !clients.is_admin_bound(ticket);
             if !stays {

@@ -242,6 +242,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
 /// Whether a flaw shows only in a whole life.
 fn needs_life(flaw: Flaw) -> bool {
     (Flaw::MirrorSkipsCopy..=Flaw::OldCopyAdmitted).contains(&flaw)
+        || flaw == Flaw::SoleVoterNotMarked
 }
 
 /// Whether a flaw shows only when a cluster is overloaded.

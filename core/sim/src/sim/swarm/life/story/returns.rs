@@ -166,4 +166,13 @@ mod tests {
             assert_eq!(roll_back_sole_voter(seed, None), None, "seed {seed}");
         }
     }
+
+    #[test]
+    #[cfg(feature = "planted")]
+    fn without_the_mark_it_does_not() {
+        for seed in 1..=3 {
+            let failure = roll_back_sole_voter(seed, Some(Flaw::SoleVoterNotMarked));
+            assert_eq!(failure, Some(Property::ShortLogStopsStart.name()));
+        }
+    }
 }

@@ -33,16 +33,18 @@ pub enum Episode {
     RetiredMachines,
     ReplacementBesideLaggard,
     OldImage,
+    /// A member is rolled back to when it was the only voter.
+    SoleVotersImage,
     Disaster,
     WrongClock,
 }
 
 impl World {
     pub(in crate::sim::swarm::life) fn live_through(&mut self, episode: Episode) -> Flow {
-        // With `auto-join`, an empty server listens for two seconds.
-        self.auto_join |= matches!(episode, Episode::LostFounder(_));
+        // With `auto-join`, an empty server listens for two seconds, and members authenticate.
+        self.auto_join |= matches!(episode, Episode::LostFounder(_) | Episode::SoleVotersImage);
         let founders = match episode {
-            Episode::LostFounder(_) => 1,
+            Episode::LostFounder(_) | Episode::SoleVotersImage => 1,
             Episode::ReplacementBesideLaggard => 5,
             _ => 3,
         };
@@ -76,6 +78,7 @@ impl World {
             Episode::RetiredMachines => self.switch_on_retired()?,
             Episode::ReplacementBesideLaggard => self.replace_beside_laggard()?,
             Episode::OldImage => self.put_back_old_image()?,
+            Episode::SoleVotersImage => self.put_back_sole_voter()?,
             Episode::Disaster => self.disaster()?,
             Episode::WrongClock => self.set_clock_ahead()?,
         }
