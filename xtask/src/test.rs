@@ -11,6 +11,7 @@ mod needs;
 mod plan;
 mod released;
 mod report;
+mod run;
 mod runner;
 mod schedule;
 mod seeds;

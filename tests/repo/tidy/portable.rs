@@ -80,7 +80,7 @@ fn options_of_gnu_are_caught() {
         ("size=$(stat -c %s file)", "stat -c"),
         ("shell(\"chown -R --reference=a b\")", "chown --reference"),
     ] {
-        trial.catches("docs/a.md", line, 1, option);
+        trial.catches("docs/members.md", line, 1, option);
         trial.accepts("deploy/helm/a.sh", line);
     }
     for line in [
@@ -88,6 +88,6 @@ fn options_of_gnu_are_caught() {
         "rm -r -- a",
         "otterkeeper stat --json /",
     ] {
-        trial.accepts("docs/a.md", line);
+        trial.accepts("docs/members.md", line);
     }
 }

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::builds::ReleaseBuild;
 use super::junit;
-use super::schedule::Run;
+use super::run::Run;
 use crate::step::Step;
 use crate::{install, npm, play, server, web};
 

@@ -3,16 +3,9 @@
 use anyhow::{Result, ensure};
 
 use super::plan::Plan;
-use crate::install::system::{self, GIT, Need, OPENSSL, PYTHON};
+use super::steps::Requirement;
+use crate::install::system::{self, GIT, OPENSSL, PYTHON};
 use crate::toolchain::{self, Toolchain};
-
-pub(super) enum Requirement {
-    Linux,
-    Clippy,
-    /// A compiler for the page.
-    Wasm,
-    Programs(&'static [Need]),
-}
 
 /// Installs what is missing, or fails with a list of all of it.
 pub(super) fn check(plan: &Plan) -> Result<()> {

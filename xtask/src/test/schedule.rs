@@ -2,77 +2,13 @@
 //! the other, and everything that only computes fills the gaps at the lowest priority.
 
 use core::cell::Cell;
-use core::time::Duration;
-
-use anyhow::Result;
 
 use super::builds::{AlreadyReported, Build, Builds};
-use super::checks::{self, Check};
 use super::plan::Plan;
 use super::report::Report;
-use super::runner::{Kind, Runner};
-use super::steps::{SEEDS, TestStep};
-use crate::step::{Step, both, in_background, stopped};
-
-/// The time limit of a command that runs for more than a few minutes.
-const LONG_LIMIT: Duration = Duration::from_secs(2 * 60 * 60);
-
-/// The lanes run side by side.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lane {
-    Foreground,
-    /// Calls of cargo, which would wait for each other's lock anyway.
-    Compiler,
-    Simulator,
-}
-
-/// One run of one step.
-pub(super) struct Run<'a> {
-    name: &'static str,
-    pub(super) plan: &'a Plan,
-    pub(super) builds: &'a Builds<'a>,
-    /// The results of this step only.
-    pub(super) report: Report,
-    /// All of the plan's seeds before this one have passed.
-    pub(super) next_seed: Cell<u64>,
-}
-
-impl Run<'_> {
-    pub(super) fn checks(&self, checks: &[Check]) -> Result<()> {
-        checks::run(&self.report, checks);
-        Ok(())
-    }
-
-    /// Runs the Rust tests that match `filter`.
-    pub(super) fn tests(&self, kind: Kind, filter: &str) -> Result<()> {
-        self.tests_with(kind, filter, |step| step)
-    }
-
-    pub(super) fn tests_with(
-        &self,
-        kind: Kind,
-        filter: &str,
-        adjust: impl FnOnce(Step) -> Step,
-    ) -> Result<()> {
-        let runner = self.builds.runner()?;
-        runner.run(&self.report, kind, self.name, filter, adjust);
-        Ok(())
-    }
-
-    pub(super) fn long_tests(
-        &self,
-        kind: Kind,
-        filter: &str,
-        adjust: impl FnOnce(Step) -> Step,
-    ) -> Result<()> {
-        self.tests_with(kind, filter, |step| adjust(step).limit(LONG_LIMIT))
-    }
-
-    pub(super) fn with_runner(&self, tests: fn(&Runner, &Report, &str)) -> Result<()> {
-        tests(self.builds.runner()?, &self.report, self.name);
-        Ok(())
-    }
-}
+use super::run::Run;
+use super::steps::{Lane, SEEDS, TestStep};
+use crate::step::{both, in_background, stopped};
 
 /// Returns the command that repeats the steps that failed or did not finish, if there are any.
 pub(super) fn run(plan: &Plan, report: &Report) -> Option<String> {
@@ -109,9 +45,10 @@ pub(super) fn run(plan: &Plan, report: &Report) -> Option<String> {
 fn run_step(step: &TestStep, plan: &Plan, builds: &Builds, report: &Report) -> Option<String> {
     let run = Run {
         name: step.name,
-        plan,
         builds,
         report: Report::default(),
+        is_quick: plan.is_quick,
+        seeds: plan.seeds.clone(),
         next_seed: Cell::new(plan.seeds.start),
     };
     let result = (step.run)(&run);
@@ -134,9 +71,10 @@ fn run_step(step: &TestStep, plan: &Plan, builds: &Builds, report: &Report) -> O
 
 #[cfg(test)]
 mod tests {
-    use anyhow::bail;
+    use anyhow::{Result, bail};
 
     use super::*;
+    use crate::test::checks::Check;
 
     const fn step(name: &'static str, lane: Lane, run: fn(&Run) -> Result<()>) -> TestStep {
         TestStep {

@@ -6,8 +6,8 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use super::filters;
+use super::run::Run;
 use super::runner::Kind;
-use super::schedule::Run;
 use crate::screen::say;
 use crate::step::stopped;
 
@@ -20,7 +20,7 @@ const BATCH: u64 = 2_000;
 /// These seeds never change, so that a newcomer never meets a failure that CI has not seen.
 pub(super) fn fixed(run: &Run) -> Result<()> {
     run.tests_with(Kind::Simulation, filters::SWARM, |step| {
-        if run.plan.is_quick {
+        if run.is_quick {
             step.env("OTTERKEEPER_SEEDS", QUICK_SEEDS)
         } else {
             step
@@ -30,7 +30,7 @@ pub(super) fn fixed(run: &Run) -> Result<()> {
 
 pub(super) fn of_the_commit(run: &Run) -> Result<()> {
     let first = first_seed(&commit().unwrap_or_default());
-    for batch in batches(&run.plan.seeds) {
+    for batch in batches(&run.seeds) {
         let from = first + batch.start;
         say(&format!("     seeds {batch:?} of this commit, from {from}"));
         run.long_tests(Kind::Simulation, filters::SWARM, |step| {

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::builds::{Environment, nemesis_environment};
+use super::run::Run;
 use super::runner::Kind;
-use super::schedule::Run;
 use super::{filters, released};
 use crate::{dist, install, server, versus};
 

@@ -4,14 +4,14 @@ use core::ops::Range;
 
 use anyhow::Result;
 
+use self::Lane::{Compiler, Foreground, Simulator};
+use self::Requirement::{Clippy, Linux, Programs, Wasm};
 use super::builds::Build::{self, Digest, LastRelease, Npm, Page, Sample, Tests};
-use super::needs::Requirement::{self, Clippy, Linux, Programs, Wasm};
+use super::run::Run;
 use super::runner::{Kind, Runner};
-use super::schedule::Lane::{self, Compiler, Foreground, Simulator};
-use super::schedule::Run;
 use super::{browser, chart, checks, filters, seeds, servers};
 use crate::install::system::{
-    BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, JAVA, JETTY, KERBEROS, KOREAN_FONT, LINTIAN, NODE,
+    BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, JAVA, JETTY, KERBEROS, KOREAN_FONT, LINTIAN, NODE, Need,
     PROMETHEUS, SHELLCHECK, SYSTEMD, TIMEOUT,
 };
 
@@ -25,6 +25,23 @@ pub(super) struct TestStep {
     /// What is built ahead, while earlier steps run.
     pub(super) builds: &'static [Build],
     pub(super) run: fn(&Run) -> Result<()>,
+}
+
+/// The lanes run side by side.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Lane {
+    Foreground,
+    /// Calls of cargo, which would wait for each other's lock anyway.
+    Compiler,
+    Simulator,
+}
+
+pub(super) enum Requirement {
+    Linux,
+    Clippy,
+    /// A compiler for the page.
+    Wasm,
+    Programs(&'static [Need]),
 }
 
 pub(super) struct Suite {
