@@ -199,10 +199,16 @@ impl<'a> Ordeal<'a> {
 
     /// Asks for the members that this ordeal has noted, and waits until they are in force.
     fn set_members(&mut self) -> Flow {
-        let (mut voters, learners) = (self.voters.clone(), self.learners.clone());
+        let mut voters = self.voters.clone();
+        let mut learners = self.learners.clone();
         voters.sort_unstable();
+        learners.sort_unstable();
         let until = self.sim.now() + SET_UP;
-        let is_done = |sim: &Sim| is_settled_with(sim, &voters);
+        let is_done = |sim: &Sim| {
+            let members = sim.latest_configuration();
+            is_settled_with(sim, &voters)
+                && members.is_some_and(|it| it.learners().eq(learners.iter().copied()))
+        };
         let leadership = |sim: &Sim| sim.leader_view().map(|it| (it.id(), it.term()));
         let mut asked = None;
         while !is_done(self.sim) && self.sim.now() < until {
