@@ -23,6 +23,8 @@ use crate::screen::Progress;
 
 /// A step that takes longer than this is taken for hanging.
 const LIMIT: Duration = Duration::from_secs(30 * 60);
+/// The same for a step in the background, which may have to wait for CPU time.
+const BACKGROUND_LIMIT: Duration = Duration::from_secs(90 * 60);
 /// How many lines of a failed step are shown.
 const TAIL_LINES: usize = 60;
 const LOWEST_PRIORITY: i32 = 19;
@@ -55,7 +57,11 @@ impl Step {
             what: what.to_owned(),
             command,
             advice: String::new(),
-            limit: LIMIT,
+            limit: if IS_BACKGROUND.get() {
+                BACKGROUND_LIMIT
+            } else {
+                LIMIT
+            },
             quiet: false,
         }
     }
