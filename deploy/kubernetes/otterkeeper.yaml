@@ -34,7 +34,7 @@ metadata:
     app.kubernetes.io/version: 0.1.5
 data:
   REPLICAS: "3"
-  TEMPLATE: "9228a2d379561a08e8bf2483dfc0677e47899ff52cb351e48bd820e67faedc53"
+  TEMPLATE: "b1ea230375a47cf8675d35ada36fa02371dfd889627d5732e48950ab846d80da"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml
