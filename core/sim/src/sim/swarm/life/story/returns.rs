@@ -62,10 +62,12 @@ impl World {
         self.kill(id);
         image.run_until(self.now, u64::MAX);
         let (fork, listed) = (Uid(self.rng.next_u64().into()), self.voters());
+        // Learners too: evidence from an address that it does not know must not mark it.
+        let members = Vec::from_iter(self.wanted.keys().copied());
         let server = self.server_mut(id);
         server.disk = image.member(id).ok_or(Over)?.disk.clone();
         (server.record, server.is_old_copy) = (record, true);
-        (server.fork, server.listed) = (Some(fork), listed.clone());
+        (server.fork, server.listed) = (Some(fork), members);
         self.clusters.insert(fork, image);
         self.may_split = Some(self.now);
         for _ in 0..3 {
