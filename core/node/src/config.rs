@@ -8,6 +8,7 @@ use crate::base::id::{NodeId, ReplicaId};
 use crate::base::time::Span;
 use crate::members::Configuration;
 
+pub(crate) mod budget;
 mod flaw;
 
 pub use self::flaw::Flaw;

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 pub use otterkeeper_protocol::internal::remove_window;
 
 use crate::base::id::NodeId;
+pub use crate::config::budget::fit_buffers;
 use crate::node::View;
 pub use crate::node::admin::is_outcome_unknown;
 pub use crate::node::snapshots::{QuietCredit, SnapshotGain, SnapshotHealth};

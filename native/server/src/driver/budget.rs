@@ -2,6 +2,7 @@
 // See docs/design-rules.md#memory-budget.
 
 use otterkeeper_node::config::NodeConfig;
+use otterkeeper_node::internal::fit_buffers;
 use serde::{Deserialize, Serialize};
 
 use crate::os;
@@ -44,20 +45,9 @@ impl Budget {
 
     /// Shrinks the node's buffers and the flight recorder to fit.
     pub(crate) fn fit(self, config: &mut NodeConfig, flight_bytes: &mut u64) {
-        let Some(share) = self.enforced_share() else {
-            return;
-        };
-        let two_requests = 2 * u64::from(config.request_bytes);
-        for (limit, most) in [
-            (flight_bytes, share / 4),
-            (&mut config.watch_history_bytes, share / 8),
-            (&mut config.explain_bytes, share / 16),
-            (&mut config.keep_bytes, share / 8),
-            (&mut config.pending_bytes, two_requests.max(share / 16)),
-            (&mut config.uncommitted_bytes, two_requests.max(share / 4)),
-            (&mut config.unapplied_bytes, two_requests.max(share / 4)),
-        ] {
-            *limit = most.min(*limit);
+        if let Some(share) = self.enforced_share() {
+            fit_buffers(config, share);
+            *flight_bytes = (share / 4).min(*flight_bytes);
         }
     }
 }
