@@ -9,3 +9,4 @@ pub(crate) mod memory;
 mod recover;
 mod salvage;
 pub(crate) mod scrub;
+mod voters;

@@ -16,10 +16,11 @@ use otterkeeper_core::sim::swarm::{
     Failure, Profile, Reached, SeedOptions, SeedOutcome, simulate_seed,
 };
 use otterkeeper_core::sim::{HardPaths, SimEvent, SimSettings};
+use otterkeeper_sim::sim::swarm::internal::InputKinds;
 
 /// How many seeds run by default.
 const SEEDS: u64 = 300;
-/// While a hard path is missing, more fixed seeds run in batches, up to this seed.
+/// While a hard path or a kind of input is missing, more fixed seeds run in batches, up to this seed.
 const MOST_SEEDS: u64 = 1_500;
 const BATCH: u64 = 50;
 /// From this many seeds on, every situation must have come up.
@@ -55,7 +56,7 @@ fn seeds() {
     // 200. So the fixed seeds go on until each has been reached.
     let are_fixed = from == 1 && count >= SEEDS && options.profile == Profile::Mixed;
     let mut next = from + count;
-    while are_fixed && next < MOST_SEEDS && tally.hard_paths.counts().any(|(_, count)| count == 0) {
+    while are_fixed && next < MOST_SEEDS && tally.lacks_something() {
         run_all(next..next + BATCH, &options, |seed, run| {
             tally.add(seed, run, false);
         });
@@ -93,6 +94,8 @@ fn seeds() {
             assert_ne!(count, 0, "no seed reached: {}", name.replace('_', " "));
         }
     }
+    let missing = Vec::from_iter(tally.sent.missing().filter(|_| are_fixed));
+    assert!(missing.is_empty(), "no seed sent these inputs: {missing:?}");
 }
 
 /// The sums over all runs.
@@ -104,16 +107,22 @@ struct Tally {
     forgotten: u64,
     reached: Reached,
     hard_paths: HardPaths,
+    sent: InputKinds,
     failed: Vec<u64>,
 }
 
 impl Tally {
+    fn lacks_something(&self) -> bool {
+        self.hard_paths.counts().any(|(_, count)| count == 0) || self.sent.missing().count() > 0
+    }
+
     fn add(&mut self, seed: u64, run: Result<SeedOutcome, String>, alone: bool) {
         self.seeds += 1;
         match run {
             Ok(run) => {
                 self.reached.add(&run.reached);
                 self.hard_paths.add(&run.hard_paths);
+                self.sent.add(run.sent);
                 self.events += run.events;
                 self.virtual_ms += run.time.as_ms();
                 self.forgotten += run.forgotten;

@@ -4,11 +4,13 @@ use alloc::vec::Vec;
 
 pub use otterkeeper_protocol::internal::remove_window;
 
-use crate::base::id::NodeId;
+use crate::base::id::{Index, NodeId};
 pub use crate::config::budget::fit_buffers;
 use crate::node::View;
 pub use crate::node::admin::is_outcome_unknown;
-pub use crate::node::snapshots::{QuietCredit, SnapshotGain, SnapshotHealth};
+pub use crate::node::facts::{Handover, TreeLimit, Unfit, Verdicts, WrongClock};
+pub use crate::node::input_kinds::InputKinds;
+pub use crate::node::snapshots::SnapshotHealth;
 pub use crate::wire::snapshot::salvage::{Losses, Salvage};
 
 /// The unreachable voters for which this leader holds back the pending membership change.
@@ -17,7 +19,7 @@ pub fn awaited_voters(view: View<'_>) -> Vec<NodeId> {
     view.awaited_voters()
 }
 
-/// Whether this member's tree is large enough for its snapshots to be paced.
+/// Whether this member's tree is large enough for its snapshots to be rare and staggered.
 #[must_use]
 pub fn paces_snapshots(view: View<'_>) -> bool {
     view.paces_snapshots()
@@ -47,8 +49,39 @@ pub fn holds_frozen_copy(view: View<'_>) -> bool {
     view.holds_frozen_copy()
 }
 
-/// What a snapshot would cost and save right now.
+/// Whether this member has had few writes lately.
 #[must_use]
-pub fn snapshot_gain(view: View<'_>) -> SnapshotGain {
-    view.snapshot_gain()
+pub const fn is_quiet(view: View<'_>) -> bool {
+    view.is_quiet()
+}
+
+/// The sender and the index of a snapshot that this member has rejected, and should report.
+#[must_use]
+pub fn rejected_snapshot(view: View<'_>) -> Option<(NodeId, Index)> {
+    view.rejected_snapshot()
+}
+
+/// What this member has concluded from its driver's reports.
+#[must_use]
+pub const fn verdicts(view: View<'_>) -> &Verdicts {
+    view.verdicts()
+}
+
+/// Every reason why this member is unfit.
+#[must_use]
+pub fn unfitness(view: View<'_>) -> Vec<Unfit> {
+    view.unfitness()
+}
+
+/// About how much memory this member's watches and sessions need.
+#[must_use]
+pub fn client_bytes(view: View<'_>) -> u64 {
+    view.client_bytes()
+}
+
+/// Whether this member is the only voter and has applied its whole log, so that its state includes
+/// every acknowledged write.
+#[must_use]
+pub fn has_every_write(view: View<'_>) -> bool {
+    view.has_every_write()
 }

@@ -9,6 +9,8 @@ mod boot;
 mod cause;
 mod clients;
 mod consistency_check;
+pub(crate) mod facts;
+pub(crate) mod input_kinds;
 mod inputs;
 mod io;
 mod leader;
@@ -30,6 +32,7 @@ pub use self::boot::sync_mark::reaches_mark;
 pub use self::boot::sync_mark::reaches_mark_with;
 pub use self::cause::{CloseCause, RefusalCause};
 pub use self::clients::{ConnView, Deferred};
+pub use self::facts::{Damage, DiskSpace, PeerReport};
 pub use self::io::{
     Admin, Boot, BootError, DataNow, NodeInput, NodeOutput, Note, ReadNow, SavePart, SnapshotImage,
     SnapshotStage,
@@ -49,6 +52,7 @@ pub use crate::compat::io::{Input, Notice, Output};
 use self::admin::PendingAdmin;
 use self::clients::Clients;
 use self::consistency_check::ConsistencyCheck;
+use self::facts::Facts;
 use self::leader::cleaning::Cleaning;
 use self::leader::expiry::{self, Expiry};
 use self::leader::forwarded::ForwardedStreams;
@@ -90,6 +94,7 @@ pub struct Node {
     members: Members,
     admin: PendingAdmin,
     snapshots: Snapshots,
+    facts: Facts,
     consistency_check: ConsistencyCheck,
     /// Becomes the secret of session passwords if this node is the first leader.
     secret: [u8; 32],
@@ -170,6 +175,7 @@ impl Node {
             members: Members::default(),
             admin: PendingAdmin::default(),
             snapshots: Snapshots::new(frozen, bytes),
+            facts: Facts::default(),
             consistency_check: ConsistencyCheck::default(),
             secret: entropy,
             effects: Vec::new(),
@@ -243,7 +249,7 @@ impl Node {
         self.carry_out(&mut effects);
         self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
         self.apply_committed();
-        self.replica.raft.is_log_full = self.snapshots.is_log_full(&self.replica);
+        self.snapshots.hold_back_writes(&mut self.replica);
         if self.snapshots.take_stall(&self.replica) {
             // This fails on a follower and on a leader without a successor, which can only wait.
             let _ = self.replica.raft.transfer(now, None, &mut effects);
@@ -267,6 +273,7 @@ impl Node {
         self.carry_out(&mut effects);
         // A cluster of one member commits without a message.
         self.apply_committed();
+        self.follow_voters();
         self.admin.step(&mut self.clients, &mut self.replica);
         self.clients.serve_confirmed(&mut self.replica);
         while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {

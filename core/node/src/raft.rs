@@ -199,6 +199,8 @@ pub struct Raft {
     pub(crate) promotes_slow_learners: bool,
     /// Whether new entries must wait for the snapshot that is about to shorten the log.
     pub(crate) is_log_full: bool,
+    /// The peers that should lead only if no other can.
+    pub(crate) unfit: Vec<NodeId>,
     /// The read index requests of this node.
     read_index_requests: ReadIndexRequests,
     /// The last heartbeat round in any leadership of this node.
@@ -307,6 +309,7 @@ impl Raft {
             peer_promises: Vec::new(),
             promotes_slow_learners: false,
             is_log_full: false,
+            unfit: Vec::new(),
             read_index_requests: ReadIndexRequests::new(seed),
             round: 0,
             ballot: 0,

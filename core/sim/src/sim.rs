@@ -53,6 +53,7 @@ pub use crate::compat::{
 };
 
 use litemap::LiteMap;
+use otterkeeper_node::internal::InputKinds;
 
 use self::cow_vec::CowVec;
 use self::hash::mix;
@@ -65,6 +66,7 @@ use self::workload::client::{Client, ClientContext, Start};
 use self::workload::contender::{Contender, Ledger};
 use self::world::clock::Clocks;
 use self::world::fault::{Aim, Nemesis};
+use self::world::machine::Reports;
 use self::world::member::Member;
 use self::world::net::Net;
 use crate::base::id::{Index, NodeId, ReplicaId};
@@ -127,6 +129,9 @@ pub struct Sim {
     /// simulator.
     is_hosted: bool,
     hard_paths: HardPaths,
+    reports: Reports,
+    /// The kinds of inputs that the nodes have had.
+    sent: InputKinds,
 }
 
 /// The random stream of each cause, so that more chance in one does not change the others.
@@ -135,6 +140,7 @@ mod stream {
     pub(super) const DISK: u64 = 2;
     pub(super) const BOOT: u64 = 4;
     pub(super) const FAULTS: u64 = 5;
+    pub(super) const MISHAPS: u64 = 6;
     /// Plus the client's number.
     pub(super) const CLIENT: u64 = 1_000_000;
     /// Plus the worker's number.
@@ -149,6 +155,7 @@ enum Due {
     Client(ClientId),
     Contender(usize),
     Nemesis,
+    Report,
 }
 
 impl Sim {
@@ -206,6 +213,8 @@ impl Sim {
             for_guests: Vec::new(),
             is_hosted: false,
             hard_paths: HardPaths::default(),
+            reports: Reports::new(&config, Rng::stream(seed, stream::MISHAPS)),
+            sent: InputKinds::default(),
             config,
         }
     }
@@ -284,6 +293,7 @@ impl Sim {
             Due::Client(id) => self.with_client(id, |client, context| client.wake(context)),
             Due::Contender(place) => self.run_contender(place, None),
             Due::Nemesis => self.fault(),
+            Due::Report => self.next_report(),
         }
         self.settle();
     }
@@ -537,6 +547,7 @@ impl Sim {
         if let Some(nemesis) = &self.nemesis {
             earlier(nemesis.deadline(), Due::Nemesis);
         }
+        earlier(self.reports.due, Due::Report);
         (time != Time::NEVER).then_some((time, due))
     }
 

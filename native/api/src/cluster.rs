@@ -1,6 +1,7 @@
 //! `/api/v1/cluster`: all members, as one of them sees them.
 
 mod may_stop;
+mod unfit;
 
 use serde::{Deserialize, Serialize};
 
@@ -140,6 +141,9 @@ pub struct Report {
     pub disk_nearly_full: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_deletes: Option<bool>,
+    /// Every reason why the member is unfit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unfit: Option<Vec<crate::names::Unfit>>,
     /// Most of its `/api/v1/status`, without what only administrators see.
     // The page has no use for it, and stays smaller without.
     #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]

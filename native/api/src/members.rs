@@ -94,7 +94,8 @@ pub struct NewMember {
     /// Add a learner, which receives the log but does not vote.
     #[serde(default)]
     pub learner: bool,
-    /// Make the change even if no majority of the resulting voters can be reached.
+    /// Make the change even if no majority of the resulting voters can be reached, or if a new
+    /// voter has too little memory for the tree.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub force: bool,
 }
@@ -104,7 +105,8 @@ pub struct NewMember {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ForceQuery {
-    /// Make the change even if no majority of the resulting voters can be reached.
+    /// Make the change even if no majority of the resulting voters can be reached, or if a new
+    /// voter has too little memory for the tree.
     #[serde(default, deserialize_with = "crate::flag")]
     pub force: bool,
 }

@@ -119,3 +119,14 @@ names! {
         LeadershipTransferred = "leadership_transferred",
     }
 }
+
+names! {
+    /// Why a running member is unfit.
+    Unfit {
+        CorruptMemory = "corrupt_memory",
+        FullDisk = "full_disk",
+        WrongClock = "wrong_clock",
+        DamagedFiles = "damaged_files",
+        LostDirectory = "lost_directory",
+    }
+}

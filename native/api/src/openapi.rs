@@ -128,7 +128,10 @@ fn members(api: &mut Document) {
         "get /members/{id}/may-stop",
         "Whether a member may stop now",
     ))
-    .details("It reserves nothing, and is not a readiness probe.")
+    .details(
+        "It reserves nothing, and is not a readiness probe. The header `otterkeeper-warning` says \
+         if the member might not start again.",
+    )
     .empty((
         204,
         "The cluster would keep accepting writes without this member.",

@@ -3,6 +3,7 @@
 pub(crate) mod cluster_report;
 pub mod http;
 mod largest_subtrees;
+pub(crate) mod memory;
 pub(crate) mod refusal_cause;
 pub(crate) mod warnings;
 pub mod websocket;

@@ -3,6 +3,7 @@
 mod bind;
 mod check;
 mod client_listeners;
+mod facts;
 mod load;
 pub mod mirror;
 mod ports;
@@ -13,7 +14,7 @@ mod start;
 mod stop;
 mod stray_data;
 
-use core::cell::OnceCell;
+use core::cell::{Cell, OnceCell};
 use core::net::SocketAddr;
 use std::process::ExitCode;
 use std::rc::Rc;
@@ -21,8 +22,10 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow, bail, ensure};
 use otterkeeper_node::lifecycle::Intent;
+use otterkeeper_node::node::NodeInput;
 use tokio::task::spawn_local;
 
+use self::facts::Machine;
 use self::ports::{Ports, listed_settings};
 use self::scrubber::Scrubber;
 use self::start::{Start, unusable};
@@ -36,8 +39,7 @@ use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
 use crate::migration::follower::Follower;
 use crate::os::open_files::{self, Purpose};
 use crate::os::service_manager;
-use crate::peer::Links;
-use crate::peer::{Peers, Reserve};
+use crate::peer::{Links, Peers};
 use crate::settings::{Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
 use crate::storage::identity::{Cluster, DataDir};
@@ -160,11 +162,6 @@ async fn serve(
     hub.set_limits(server.limits);
     peers.attach(hub.clone());
     warm_up::begin(&peers, &hub, server.ready_wait);
-    let reserve = Reserve {
-        data: server.data.clone(),
-        bytes: server.disk_reserve,
-    };
-    spawn_local(peers.clone().watch_room(hub.clone(), reserve));
     spawn_local(http::config_acl::repair(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
@@ -245,17 +242,24 @@ async fn start_node(
     let disk = Disk::start(store.wal, store.snapshots, &signals)?;
     let log = disk.inspector();
     let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.transport());
-    let snapshots = server.data.join("snapshots");
-    hub.flight().begin(flight_bytes, snapshots.clone());
-    spawn_local(memory::free_when_calm(hub.clone(), snapshots));
-    spawn_local(peers.clone().watch_memory(hub.clone()));
-    spawn_local(peers.clone().watch_soundness(hub.clone()));
+    hub.flight()
+        .begin(flight_bytes, server.data.join("snapshots"));
+    let machine = Rc::new(Machine {
+        hub: hub.clone(),
+        data: server.data.clone(),
+        disk_reserve: server.disk_reserve,
+        budget: peers.budget(),
+        snapshot: Cell::default(),
+    });
+    hub.hear(NodeInput::MemoryShare(machine.budget.enforced_share()));
+    spawn_local(Rc::clone(&machine).report());
+    spawn_local(memory::free_when_quiet(hub.clone()));
     if !server.scrub_interval.is_zero() {
         let scrubber = Scrubber {
-            data: server.data.clone(),
-            hub: hub.clone(),
+            machine,
             peers: peers.clone(),
             log,
+            reported: Cell::default(),
         };
         spawn_local(scrubber.run(server.scrub_interval));
     }

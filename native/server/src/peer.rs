@@ -14,20 +14,19 @@
 //! **Recognition.** Anything that can reach this port can claim to be a member. `credentials` tells members from others,
 //! if the settings give them something to prove.
 //!
+//! **Reports.** `health` carries what members say about their clocks, disks and memory. The node
+//! decides what follows.
+//!
 //! **Moving.** The lifecycle chooses between a member's address in the configuration and the one in
 //! the peer list. `relocation` brings the configuration up to date.
 
-mod disk_space;
 mod distance;
 mod greeting;
 mod health;
 mod lifecycle;
 mod link;
-mod log_limit;
 mod membership;
-mod memory;
 mod question;
-mod soundness;
 #[cfg(test)]
 mod tests;
 mod wire;
@@ -50,11 +49,8 @@ use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
-pub(crate) use self::disk_space::Reserve;
-use self::disk_space::Room;
 pub(crate) use self::lifecycle::Importer;
 pub use self::link::frame_limits;
-use self::log_limit::Warnings;
 use self::membership::relocation::Said;
 pub(crate) use self::membership::relocation::own_address;
 pub(crate) use self::question::NotAsked;
@@ -71,6 +67,7 @@ use crate::net::transport::Gate;
 use crate::os::clock::Clock;
 use crate::storage::identity::{DataDir, Identity, random};
 use crate::storage::record::Started;
+use crate::telemetry::log_limit::Warnings;
 
 /// This member's connections to its peers. Clones share them; they stay on the driver's thread.
 #[derive(Clone)]
@@ -92,7 +89,6 @@ struct Shared {
     /// This process, as another one may claim to be the same member.
     process: RefCell<Option<Process>>,
     warnings: Warnings,
-    room: Room,
     budget: Cell<Budget>,
     is_warming_up: Cell<bool>,
     /// How connections to and from peers are protected.
@@ -217,7 +213,6 @@ impl Peers {
             listed: members,
             process: RefCell::default(),
             warnings: Warnings::default(),
-            room: Room::default(),
             budget: Cell::default(),
             is_warming_up: Cell::default(),
             gate,
@@ -289,7 +284,7 @@ impl Peers {
     /// Sets the node that receives the messages.
     pub fn attach(&self, hub: NodeHandle) {
         spawn_local(self.clone().keep_addresses(hub.clone()));
-        spawn_local(self.clone().watch_health(hub.clone()));
+        spawn_local(self.clone().exchange_reports(hub.clone()));
         if self.0.life.borrow().settings().auto_join.is_none() {
             spawn_local(self.clone().advise_on_growth(hub.clone()));
         }

@@ -7,5 +7,6 @@ pub(crate) mod damage;
 pub(crate) mod durations;
 pub(crate) mod flight_recorder;
 pub(crate) mod incidents;
+pub(crate) mod log_limit;
 pub(crate) mod logging;
 pub(crate) mod zookeeper_metrics;

@@ -43,7 +43,7 @@ fn an_old_copy_and_a_recovered_member_remember_what_they_are() {
     let (_ports, mut cluster) = COPIED.prepare();
     let secret = cluster.folder().join("secret");
     cluster.set_flags(vec![format!("--member-secret=@{}", secret.display())]);
-    // No other server runs, so only its directory can tell it.
+    // No other server runs, so the mark must come from its directory.
     cluster.run(2);
     wait_for_state(&cluster, 2, "old-copy");
     assert_eq!(metric(&cluster.member(2).http, "has_leader"), Some(0));

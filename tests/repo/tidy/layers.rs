@@ -37,7 +37,7 @@ const ROOMS: &[(&str, &str)] = &[
     // Which cluster a server belongs to. It sees its node through the view.
     ("lifecycle", "base config members raft::halt node"),
     // What only our own crates need.
-    ("internal", "base request client recipe node wire::snapshot"),
+    ("internal", "base config request client recipe node wire::snapshot"),
     // Records of what a node did, as values and as bytes.
     ("trace", "base config node wire"),
     ("trace::wire", "base config request members raft::message node wire trace"),
@@ -46,6 +46,7 @@ const ROOMS: &[(&str, &str)] = &[
     // Whole clusters in virtual time. They see a node through step, read and view, and what goes over the wire.
     ("sim", "base config request members raft::halt raft::message raft::note raft::view wire flow node client recipe trace internal"),
     ("sim::swarm::life", "base config request members service wire flow node lifecycle sim"),
+    ("sim::swarm::scarcity", "base config request node lifecycle internal sim"),
     ("scenario", "base config request members raft::message raft::note raft::view service::command wire node client recipe trace sim"),
     // What a page shows of any cluster, and how a simulated or a recorded one gives it.
     ("cluster_view", "base request raft::message raft::note raft::view service::tree node recipe sim"),

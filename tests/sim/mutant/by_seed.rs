@@ -14,7 +14,7 @@ use otterkeeper_core::sim::Property;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
 use otterkeeper_sim::sim::swarm::internal::OrdealKind::{Crowd, Disaster, Fault, Upgrade};
 use otterkeeper_sim::sim::swarm::internal::{
-    Episode, Lasting, OrdealKind, Part, Workload, simulate_part,
+    Episode, Lasting, OrdealKind, Part, Scarcity, Workload, simulate_part,
 };
 
 use crate::sim::script;
@@ -107,6 +107,13 @@ const UNDER_LOAD: Hunts<Workload> = &[
 ];
 
 #[rustfmt::skip] // One line a bug.
+const IN_SCARCITY: Hunts<Scarcity> = &[
+    (Flaw::SmallSnapshotCrawls, Scarcity::SlowSnapshot, Property::LoadHarmsNoOne),
+    (Flaw::UnfitSuccessorChosen, Scarcity::FullDisks, Property::MajorityCommits),
+    (Flaw::SmallVoterAdmitted, Scarcity::SmallVoter, Property::MajorityCommits),
+];
+
+#[rustfmt::skip] // One line a bug.
 const IN_A_LIFE: Hunts<Episode> = &[
     (Flaw::MirrorSkipsCopy, Episode::Mirror, Property::MirrorHasData),
     (Flaw::OpenConnectionsIgnored, Episode::Mirror, Property::OneHistory),
@@ -139,6 +146,7 @@ pub(super) fn must_catch(bug: Flaw) -> bool {
     IN_ANY_RUN.contains(&bug)
         || has(IN_AN_ORDEAL, bug)
         || has(UNDER_LOAD, bug)
+        || has(IN_SCARCITY, bug)
         || has(IN_A_LIFE, bug)
 }
 
@@ -200,6 +208,11 @@ fn ordeals_catch_their_bugs() {
 #[test]
 fn loads_catch_their_bugs() {
     assert_caught(UNDER_LOAD, Part::Load);
+}
+
+#[test]
+fn scarcity_catches_its_bugs() {
+    assert_caught(IN_SCARCITY, Part::Scarcity);
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub(super) const MORE_PROCESSES: &str = "test(/^(\
     released::data|\
     repo::documentation::(commands|runbooks)|\
     server::(copies|snapshots)|\
-    storage::(memory|scrub)|\
+    storage::(memory|scrub|voters)|\
     zookeeper::(growing|migration|swap))::/)";
 
 /// Tests that need more than a debug server and kazoo.

@@ -282,6 +282,12 @@ bugs! {
     RequestOutlivesCaller = "request-outlives-caller",
     /// An old copy that has elected itself as the only voter exits, and forgets why.
     SoleVoterNotMarked = "sole-voter-not-marked",
+    /// A small tree is saved one part per sync, although a full log waits for it.
+    SmallSnapshotCrawls = "small-snapshot-crawls",
+    /// An unfit leader chooses its successor by the log alone.
+    UnfitSuccessorChosen = "unfit-successor-chosen",
+    /// An operator can add a voter whose memory budget is too small for the tree.
+    SmallVoterAdmitted = "small-voter-admitted",
 }
 
 impl Flaw {

@@ -1,5 +1,5 @@
 //! Which membership changes an operator may ask for. None may cost the cluster its majority, alone
-//! or with those that are pending.
+//! or with those that are pending, and none may stop its writes.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -43,6 +43,28 @@ impl ChangeCheck<'_> {
             ));
         }
         self.pending_removals(id, &wanted)
+    }
+
+    /// Checks that member `id`, which allows the tree `share` bytes, would not stop writes by voting.
+    /// It is for new voters only: a replacement is never blocked.
+    ///
+    /// # Errors
+    /// If it would lower the enforced limit to the size of today's tree, or below.
+    pub fn new_voter(&self, id: NodeId, share: Option<u64>) -> Result<(), String> {
+        let tree = self.node.machine().tree().counted_bytes();
+        let limit = self.node.verdicts().tree_limit;
+        let lowers = |share| limit.is_none_or(|limit| share < limit.bytes);
+        let is_exempt = self.node.settings().has(Flaw::SmallVoterAdmitted);
+        match share {
+            Some(share) if share <= tree && lowers(share) && !is_exempt => Err(format!(
+                "the memory budget of member {id} allows a tree of {} MiB, but the tree has {} MiB, \
+                 so all members would refuse writes that grow it: give that server more memory and \
+                 raise its --memory-bytes, or use --force",
+                share >> 20,
+                tree.div_ceil(1 << 20)
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// The request that drops what is left of a member's pending change.

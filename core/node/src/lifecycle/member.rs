@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::greeting::Greeting;
 use super::old_copies::Served;
+use super::record::Origin;
 use super::record::State;
 use super::{Lifecycle, Output};
 use crate::base::id::NodeId;
@@ -91,6 +92,15 @@ impl Lifecycle {
             Some(awaited) if awaited.is_empty() => self.settings.listed.keys().copied().collect(),
             awaited => awaited.unwrap_or_default(),
         }
+    }
+
+    /// Whether this cluster was made from existing data, and the server is on its peer list. Such a
+    /// server completes the cluster, so its memory is no reason to refuse it.
+    #[must_use]
+    pub fn awaits(&self, id: NodeId) -> bool {
+        let origin = self.record.history().map(|it| it.origin);
+        !matches!(origin, None | Some(Origin::Empty | Origin::Unknown))
+            && self.settings.listed.contains_key(&id)
     }
 
     /// Whether this server was removed. One that is still replaying older configurations was not.

@@ -8,7 +8,7 @@ use super::admin::too_large;
 use super::io::{Admin, NodeInput, NodeOutput};
 use super::leader::expiry;
 use super::outage::Outage;
-use crate::base::id::{NodeId, SessionId};
+use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::time::Span;
 use crate::config::{END_SESSION_LEVEL, FEATURE_LEVEL, Flaw, SHORT_REQUEST_BYTES};
 use crate::raft::Effect;
@@ -81,7 +81,11 @@ impl Node {
                 self.clients.limit_tree(tree_bytes);
                 self.snapshots.budget = log_bytes;
             }
-            NodeInput::RewriteSnapshot => self.snapshots.rewrite(),
+            NodeInput::DiskSpace(space) => self.take_disk_space(space),
+            NodeInput::MemoryShare(share) => self.take_memory_share(share),
+            NodeInput::Damage(damage) => self.take_damage(damage),
+            NodeInput::PeerReports(peers) => self.take_peer_reports(peers, effects),
+            NodeInput::RewriteSnapshot => self.snapshots.repair(Index(0)),
             NodeInput::SaveFailed(id) => self.snapshots.save_failed(id, replica),
             NodeInput::OldCopy => {
                 replica.barred = Some(Outage::OldCopy);

@@ -11,6 +11,7 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::members::Configuration;
 use crate::node::cause::{CloseCause, RefusalCause};
+use crate::node::facts::{Damage, DiskSpace, PeerReport};
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;
@@ -148,6 +149,7 @@ pub enum NodeInput {
         replica: Option<ReplicaId>,
     },
     /// Whether the members' disks have room for more data. Without it, clients may only delete.
+    /// A driver that reports [`NodeInput::DiskSpace`] leaves this to the node.
     Room {
         /// Whether there is room.
         is_left: bool,
@@ -163,7 +165,7 @@ pub enum NodeInput {
         level: u32,
     },
     /// The members whose clocks are known to be wrong, each with the microseconds by which it is
-    /// ahead of the majority.
+    /// ahead of the majority. A driver that sends [`NodeInput::PeerReports`] leaves this to the node.
     WrongClocks(Vec<(NodeId, i64)>),
     /// The client on this connection speaks ZooKeeper's protocol. The last zxid of such a client
     /// does not cover the events that it has received, so its persistent watches replay nothing.
@@ -204,7 +206,8 @@ pub enum NodeInput {
         /// Whether it expires now, although its client may still rely on it. Only tests want that.
         at_once: bool,
     },
-    /// Limits this node's memory. `u64::MAX` is no limit.
+    /// Limits this node's memory. `u64::MAX` is no limit. A driver that reports
+    /// [`NodeInput::MemoryShare`] leaves this to the node.
     // See docs/design-rules.md#memory-budget.
     MemoryBudget {
         /// The counted size of the tree from which writes may not grow it.
@@ -219,7 +222,7 @@ pub enum NodeInput {
     OldCopy,
     /// This part could not be saved, so its snapshot is lost. The driver discards the later parts
     /// of that snapshot, and reports them in the same way. The node keeps its log, and waits for a
-    /// minute or for `RewriteSnapshot` before it takes another snapshot.
+    /// minute or for a report of `Damage` before it takes another snapshot.
     SaveFailed(SaveId),
     /// Nobody waits for an operator's request any more. If it changes the membership or ends a
     /// session, and has not been applied, the node stops sending it, and its outcome is unknown.
@@ -227,6 +230,16 @@ pub enum NodeInput {
         /// The tag of the request.
         tag: u64,
     },
+    /// The space on this member's disk. Report it about once a second.
+    DiskSpace(DiskSpace),
+    /// The bytes that the tree, its frozen copies and the log may each use on this member, or `None`
+    /// without a limit. The voter with the smallest share limits the tree on all members.
+    MemoryShare(Option<u64>),
+    /// What is wrong with this member's files. Each report of damaged data causes one attempt to
+    /// replace it with a snapshot, as soon as that fits on the disk.
+    Damage(Damage),
+    /// What each peer last said about itself. Report it about once a second.
+    PeerReports(Vec<PeerReport>),
 }
 
 impl NodeInput {

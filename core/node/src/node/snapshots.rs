@@ -2,6 +2,7 @@
 //! writes of the log. A snapshot is a clone of the state machine, which shares its pages. Its parts are encoded when the
 //! disk or a peer asks for them, so that each step does a bounded piece of the work.
 
+mod hold;
 mod offers;
 mod policy;
 mod sending;
@@ -14,7 +15,9 @@ use core::mem;
 use bytes::Bytes;
 use litemap::LiteMap;
 
-pub use self::policy::early::{QuietCredit, SnapshotGain};
+use self::hold::Hold;
+use self::policy::Trigger;
+use self::policy::early::Quiet;
 pub(super) use self::policy::is_large;
 use self::sending::{Sending, WINDOW};
 use super::io::{NodeOutput, Note, SavePart, SnapshotStage};
@@ -38,6 +41,8 @@ const DROP_EVERY: Span = Span::from_ms(1);
 const STALLED_RETRIES: u32 = 4;
 /// Time before the next snapshot, if one did not match its digest or could not be saved.
 const FAILURE_PAUSE: Span = Span::from_ms(60_000);
+/// The least time for which a rejected snapshot is reported.
+const COMPLAIN_FOR: Span = Span::from_ms(2_000);
 
 /// The snapshots in memory, and those on their way to the disk.
 #[derive(Clone)]
@@ -65,7 +70,12 @@ pub(super) struct Snapshots {
     pub(super) budget: u64,
     /// When the log last had room, or the disk last reported a part.
     progressed_at: Time,
-    must_rewrite: bool,
+    hold: Option<Hold>,
+    /// The entry that a repairing snapshot should cover, if one is wanted.
+    repair_through: Option<Index>,
+    /// The free space on the disk, if the driver reports it.
+    free_bytes: u64,
+    quiet: Quiet,
     /// After a mismatch or a failed save, no snapshot is taken before this time.
     retry_at: Time,
     pub(super) health: SnapshotHealth,
@@ -80,12 +90,15 @@ pub struct SnapshotHealth {
     pub failures: u64,
     /// The entry at which its own state did not match, unless a later snapshot did.
     pub mismatch: Option<Index>,
-    /// How many snapshots of leaders it has rejected.
-    pub rejections: u64,
-    /// The sender and the index of the last of them.
+    /// The sender and the index of the last snapshot that it has rejected.
     pub rejected: Option<(NodeId, Index)>,
+    rejected_at: Time,
     /// How often a snapshot has made no progress for too long while the log was full.
     pub stalls: u64,
+    /// For how long, in total, a full log has held back writes.
+    pub held_back: Span,
+    /// How often it has done so for more than a second.
+    pub long_holds: u64,
 }
 
 /// How much of the leader's snapshot and log a member has.
@@ -204,7 +217,10 @@ impl Snapshots {
             wanted_at: Time(0),
             budget: u64::MAX,
             progressed_at: Time(0),
-            must_rewrite: false,
+            hold: None,
+            repair_through: None,
+            free_bytes: u64::MAX,
+            quiet: Quiet::default(),
             retry_at: Time(0),
             health: SnapshotHealth::default(),
         }
@@ -254,28 +270,25 @@ impl Snapshots {
         }
     }
 
-    /// Freezes the state if the log has grown enough, or in any case if an operator has `asked`.
+    /// Freezes the state if the policy wants a snapshot, or if one is `asked` for.
     pub(super) fn take(&mut self, asked: bool, replica: &mut Replica) {
         let raft = &replica.raft;
         let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
-        if self.taking.is_some() || self.receiving.is_some() || replica.now < self.retry_at {
+        let Some(trigger) = self.trigger(asked, covered, replica) else {
             return;
-        }
-        let has_news = replica.applied.index > covered;
-        let rewrites = self.must_rewrite && replica.applied.index > Index(0);
-        let is_due = (rewrites || has_news && self.is_due(covered, replica)) && !raft.is_cutting();
-        if !(is_due || asked && has_news) {
-            return;
-        }
+        };
         // The founding members are in no entry. A joining member would save, and later send, a snapshot without members.
         let members = raft.configuration_at(replica.applied.index).members();
         if members.is_empty() {
             return;
         }
-        let frozen = if mem::take(&mut self.must_rewrite) || asked {
-            Frozen::of(replica)
-        } else {
+        if trigger == Trigger::Repair {
+            self.repair_through = None;
+        }
+        let frozen = if trigger == Trigger::Growth {
             self.freeze_within_budget(covered, replica)
+        } else {
+            Frozen::of(replica)
         };
         note(frozen.meta.last.index, SnapshotStage::Taken, replica);
         // The log is cut only once the snapshot that replaces it is durable (paper, section 7).
@@ -319,7 +332,7 @@ impl Snapshots {
             // Without its last part the file replaces nothing, so a restart finds sound data.
             self.health.mismatch = Some(taking.frozen.meta.last.index);
             self.retry_at = replica.now + FAILURE_PAUSE;
-            self.must_rewrite = true;
+            self.repair_through = Some(Index(0));
             return self.stop_taking();
         }
         self.issued = self.issued.next();
@@ -384,9 +397,10 @@ impl Snapshots {
         self.retry_at = replica.now + FAILURE_PAUSE;
     }
 
-    /// Asks for a snapshot even if nothing has changed. The driver paces such attempts itself.
-    pub(super) const fn rewrite(&mut self) {
-        self.must_rewrite = true;
+    /// Asks for a snapshot that covers the entry `through`, even if nothing has changed. The
+    /// driver's reports pace such attempts.
+    pub(super) fn repair(&mut self, through: Index) {
+        self.repair_through = self.repair_through.max(Some(through));
         if self.health.mismatch.is_none() {
             self.retry_at = Time(0);
         }
@@ -503,7 +517,7 @@ impl Snapshots {
             return;
         }
         if rebuild.add(&bytes).is_err() {
-            return self.reject();
+            return self.reject(replica.now);
         }
         self.issued = self.issued.next();
         receiving.id = self.issued;
@@ -526,7 +540,7 @@ impl Snapshots {
             return replica.out.push(save);
         }
         if rebuild.check_totals().is_err() {
-            return self.reject();
+            return self.reject(replica.now);
         }
         receiving.state = Incoming::Saving(mem::replace(rebuild, Box::new(Rebuild::new())));
         replica.out.push(save);
@@ -565,9 +579,17 @@ impl Snapshots {
         true
     }
 
+    /// The snapshot that this member should complain about. A complaint outlasts a successful second
+    /// attempt for long enough to reach the sender.
+    pub(super) fn rejection(&self, replica: &Replica) -> Option<(NodeId, Index)> {
+        let is_recent = replica.now < self.health.rejected_at + COMPLAIN_FOR;
+        let rejected = self.health.rejected;
+        rejected.filter(|(_, index)| is_recent || *index > replica.applied.index)
+    }
+
     /// Gives up a snapshot that is unreadable or contradicts its digest, until the next offer.
-    fn reject(&mut self) {
-        self.health.rejections += 1;
+    fn reject(&mut self, now: Time) {
+        self.health.rejected_at = now;
         self.health.rejected = self
             .receiving
             .as_ref()

@@ -4,7 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::access::Identities;
-use super::snapshots::{CopyProgress, SnapshotGain, SnapshotHealth};
+use super::facts::{Unfit, Verdicts, client_bytes};
+use super::snapshots::{CopyProgress, SnapshotHealth};
 use super::{ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -237,8 +238,32 @@ impl<'a> View<'a> {
         self.node.snapshots.holds_copy()
     }
 
-    pub(crate) fn snapshot_gain(&self) -> SnapshotGain {
-        self.node.snapshots.gain(&self.node.replica)
+    pub(crate) const fn is_quiet(&self) -> bool {
+        self.node.snapshots.is_quiet()
+    }
+
+    pub(crate) fn rejected_snapshot(&self) -> Option<(NodeId, Index)> {
+        self.node.snapshots.rejection(&self.node.replica)
+    }
+
+    pub(crate) const fn verdicts(&self) -> &'a Verdicts {
+        &self.node.facts.verdicts
+    }
+
+    pub(crate) fn unfitness(&self) -> Vec<Unfit> {
+        self.node.unfitness(self.id()).collect()
+    }
+
+    pub(crate) fn client_bytes(&self) -> u64 {
+        client_bytes(*self)
+    }
+
+    pub(crate) fn has_every_write(&self) -> bool {
+        let configuration = self.configuration();
+        self.outage().is_none()
+            && configuration.voters().eq([self.id()])
+            && !configuration.is_joint()
+            && self.applied() == self.last().index
     }
 
     pub(crate) fn has_reserve(&self) -> bool {

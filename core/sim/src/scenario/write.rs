@@ -51,6 +51,12 @@ pub fn settings_line(config: &SimSettings, seed: u64) -> String {
             let _ = write!(text, " {name} {}", value.text());
         }
     }
+    for (place, share) in config.shares.iter().enumerate() {
+        let _ = write!(text, "{}{share}", if place == 0 { " shares " } else { "," });
+    }
+    if config.mishaps {
+        text += " mishaps on";
+    }
     if let Some(bug) = config.planted {
         let _ = write!(text, " planted {}", bug.name());
     }

@@ -65,13 +65,8 @@ impl Sim {
                 }
             }
             SimAction::ClockJump { node, by } => {
-                if let Some(member) = self.member_mut(node) {
-                    member.change_clock(|clock| clock.jump(by));
-                    member.observed.slow_at = Some(now);
-                    self.clocks.jumped(by);
-                    self.monitor.jumped_at = now;
-                    self.compare_clocks();
-                }
+                self.jump_clock(node, by);
+                self.compare_clocks();
             }
             SimAction::Loss { link, per_mille } => {
                 self.net
@@ -207,6 +202,9 @@ impl Sim {
             SimAction::Faults(on) => {
                 if let Some(nemesis) = &mut self.nemesis {
                     nemesis.switch(on, now);
+                }
+                if !on {
+                    self.end_mishaps();
                 }
             }
         }

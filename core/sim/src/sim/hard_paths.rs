@@ -3,7 +3,9 @@
 
 use core::mem;
 
-use otterkeeper_node::internal::{has_reserve, paces_snapshots};
+use otterkeeper_node::internal::{
+    counted_bytes, has_reserve, paces_snapshots, snapshot_health, verdicts,
+};
 
 use super::{Sim, place_of};
 use crate::base::id::{Index, NodeId};
@@ -47,6 +49,11 @@ hard_paths! {
     /// When a paced snapshot was installed, the leader's log no longer continued it.
     paced_snapshots_overtaken_by_the_log,
     failed_saves_during_a_repair,
+    crashes_with_a_full_tree,
+    crashes_while_clients_may_only_delete,
+    crashes_after_holding_back_writes,
+    crashes_after_rejecting_a_snapshot,
+    crashes_after_handing_over_for_a_full_disk,
 }
 
 /// What a member's process was in the middle of after its last step.
@@ -60,6 +67,11 @@ pub(crate) struct Trail {
     transfers: bool,
     withholds: bool,
     saves_paced: bool,
+    has_full_tree: bool,
+    only_deletes: bool,
+    has_held_back: bool,
+    has_rejected: bool,
+    has_handed_over: bool,
     configuration: Index,
     /// The snapshot that it pulls, and the leader that it last followed meanwhile.
     pulls: Option<(Index, Option<NodeId>)>,
@@ -122,6 +134,11 @@ impl Sim {
             paths.leaders_crashed_during_a_transfer += u64::from(trail.transfers);
             paths.crashes_while_saving_a_paced_snapshot += u64::from(trail.saves_paced);
             paths.crashes_while_pulling_a_snapshot += u64::from(trail.pulls.is_some());
+            paths.crashes_with_a_full_tree += u64::from(trail.has_full_tree);
+            paths.crashes_while_clients_may_only_delete += u64::from(trail.only_deletes);
+            paths.crashes_after_holding_back_writes += u64::from(trail.has_held_back);
+            paths.crashes_after_rejecting_a_snapshot += u64::from(trail.has_rejected);
+            paths.crashes_after_handing_over_for_a_full_disk += u64::from(trail.has_handed_over);
         }
     }
 }
@@ -136,6 +153,13 @@ impl Trail {
         self.leads_joint = leads && view.configuration().is_joint();
         self.transfers = leads && view.transfer().is_some();
         self.withholds = view.withheld_bytes() > 0;
+        let (verdicts, health) = (verdicts(view), snapshot_health(view));
+        let limit = verdicts.tree_limit;
+        self.has_full_tree = limit.is_some_and(|it| counted_bytes(view) >= it.bytes);
+        self.only_deletes = verdicts.only_deletes;
+        self.has_held_back = health.held_back.0 > 0;
+        self.has_rejected = health.rejected.is_some();
+        self.has_handed_over = verdicts.handover.is_some();
 
         let before = mem::replace(&mut self.configuration, view.configuration_index());
         paths.configurations_rolled_back += u64::from(self.configuration < before);

@@ -43,6 +43,17 @@ impl Sim {
         self.input(id, Vec::from([notice]));
     }
 
+    /// Sets a member's clock forward, and leaves it to the members to notice.
+    pub(crate) fn jump_clock(&mut self, id: NodeId, by: Span) {
+        let now = self.now;
+        if let Some(member) = self.member_mut(id) {
+            member.change_clock(|clock| clock.jump(by));
+            member.observed.slow_at = Some(now);
+            self.clocks.jumped(by);
+            self.monitor.jumped_at = now;
+        }
+    }
+
     /// Tells all members which clocks are far off, as long as a majority is right.
     pub(crate) fn compare_clocks(&mut self) {
         let offset = |id| {

@@ -1,5 +1,7 @@
 //! The configuration of a run: the cluster, and how rough its world is. All chances are per mille.
 
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId};
@@ -45,6 +47,11 @@ pub struct SimSettings {
     pub log: bool,
     /// Whether the calls of nodes are recorded for `Sim::call_trace`.
     pub record: bool,
+    /// What each member's memory budget allows the tree and the log. The last value also applies to
+    /// further members. With none, members have no budget and report no facts.
+    pub(crate) shares: Vec<u64>,
+    /// Whether disks fill up, and files and snapshots get damaged, until `SimAction::Faults(false)`.
+    pub(crate) mishaps: bool,
 }
 
 impl SimSettings {
@@ -101,6 +108,8 @@ impl SimSettings {
             checks: true,
             log: true,
             record: false,
+            shares: Vec::new(),
+            mishaps: false,
         }
     }
 }

@@ -2,7 +2,8 @@
 //! safety phase runs them under load, with some well-timed ones (`ambush`). Then everything is
 //! healed, and the cluster must work again (`heal`). Half of the seeds end with an `ordeal`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
-//! quarter follow one from empty disks on (`life`). `reached` counts the situations that came up.
+//! quarter follow one from empty disks on (`life`). Some run one short of memory or disk space
+//! (`scarcity`). `reached` counts the situations that came up.
 
 mod ambush;
 mod heal;
@@ -13,6 +14,7 @@ mod load;
 mod ordeal;
 mod plan;
 mod reached;
+mod scarcity;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -26,6 +28,8 @@ pub use self::reached::Reached;
 
 #[allow(deprecated)]
 pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
+
+use otterkeeper_node::internal::InputKinds;
 
 use self::ambush::Ambush;
 use self::heal::heal;
@@ -119,6 +123,9 @@ pub struct SeedOutcome {
     pub reached: Reached,
     /// The rare combinations that came up while members ran as shipped.
     pub hard_paths: HardPaths,
+    /// The kinds of inputs that any node had.
+    #[doc(hidden)]
+    pub sent: InputKinds,
     /// The last events of a run that failed.
     pub last: Vec<SimEvent>,
     /// The faults of the safety phase, with their moments.
@@ -198,6 +205,8 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     gathered.reached.close(&sim);
     let forgotten = sim.forgotten();
     if failure.is_none() && options.profile != Profile::Calm {
+        // An ordeal's deadlines are for a cluster that can take its writes.
+        sim.raise_budgets();
         if rng.chance(500) {
             failure = Ordeal::run(&mut sim, &mut gathered, rng, None, &mut plan);
         } else if rng.chance(200) {
@@ -205,17 +214,24 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
             failure = Ordeal::run(&mut sim, &mut gathered, rng, kind, &mut plan);
         }
     }
+    let mut sent = sim.sent;
     let is_usual = options.profile == Profile::Mixed && options.planted.is_none_or(needs_load);
     if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {
         // The events so far are of another cluster.
         gathered.last.clear();
         failure = load::run(seed, sim.flaw, None, &mut plan);
     }
+    let is_short = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_scarcity);
+    if failure.is_none() && is_short && options.checks && Rng::stream(seed, 21).chance(150) {
+        gathered.last.clear();
+        failure = scarcity::run(seed, sim.flaw, None, (&mut plan, &mut sent));
+    }
     let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
     if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
         gathered.last.clear();
         let life = simulate_life(seed, sim.flaw);
         plan += &format!(", then a new cluster{}", life.plan);
+        sent.add(life.sent);
         failure = life.failure;
     }
     SeedOutcome {
@@ -232,6 +248,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         failure,
         reached: gathered.reached,
         hard_paths: sim.hard_paths,
+        sent,
         deeds: faults,
         until,
         forgotten,
@@ -243,6 +260,11 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
 fn needs_life(flaw: Flaw) -> bool {
     (Flaw::MirrorSkipsCopy..=Flaw::OldCopyAdmitted).contains(&flaw)
         || flaw == Flaw::SoleVoterNotMarked
+}
+
+/// Whether a flaw shows only when memory or disk space is scarce.
+fn needs_scarcity(flaw: Flaw) -> bool {
+    (Flaw::SmallSnapshotCrawls..=Flaw::SmallVoterAdmitted).contains(&flaw)
 }
 
 /// Whether a flaw shows only when a cluster is overloaded.

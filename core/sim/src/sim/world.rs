@@ -3,5 +3,6 @@
 pub(super) mod clock;
 pub(super) mod disk;
 pub(super) mod fault;
+pub(super) mod machine;
 pub(super) mod member;
 pub(super) mod net;

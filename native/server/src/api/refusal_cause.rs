@@ -2,6 +2,7 @@
 
 use otterkeeper_node::node::{CloseCause, Outage, RefusalCause};
 
+use super::memory;
 use crate::driver::NodeHandle;
 use crate::storage::wal::waits_for_room;
 
@@ -11,9 +12,6 @@ pub(crate) const TOO_MANY_CLIENTS: &str = "this server has reached its --connect
 /// Why a mirror refuses clients that may write.
 const MIRROR: &str =
     "this cluster mirrors a ZooKeeper ensemble and serves only reads until it takes over";
-
-const MEMORY_FULL: &str = "the tree has reached the limit of the servers' memory budget \
-    (--memory-bytes): delete znodes; `otterkeeper doctor` shows the largest subtrees";
 
 const FIND_QUOTA: &str = "run `otterkeeper quota get` on the znode's ancestors";
 
@@ -29,7 +27,11 @@ pub(crate) fn of_request(hub: &NodeHandle, cause: RefusalCause) -> Option<String
             RefusalCause::DiskFull => {
                 "the servers' disks are nearly full, so clients may only read and delete".into()
             }
-            RefusalCause::MemoryFull => MEMORY_FULL.into(),
+            RefusalCause::MemoryFull => format!(
+                "the tree has reached the limit of the servers' memory budget: {}; `otterkeeper \
+                 doctor` shows the largest subtrees",
+                memory::remedy(view)
+            ),
             RefusalCause::EphemeralLimit => format!(
                 "the session has {} ephemeral znodes, the limit set by --ephemerals-per-session",
                 config.ephemerals_per_session

@@ -2,6 +2,7 @@
 
 use otterkeeper_api::status::Warning;
 
+use super::memory;
 use crate::driver::backup;
 use crate::peer::Peers;
 use crate::security::Security;
@@ -26,8 +27,9 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
         };
         warnings.extend(damage.warning().map(of_kind(kind)));
     }
+    let budget = peers.budget();
     peers.life(|life, node| {
-        warnings.extend(node.and_then(|node| peers.memory_warning(node)));
+        warnings.extend(node.and_then(|node| memory::warning(budget, node)));
         let distance = node.and_then(|node| peers.distance_warning(node));
         warnings.extend(distance.map(of_kind("distance")));
         warnings.extend(life.twin_alarm().map(of_kind("twin")));

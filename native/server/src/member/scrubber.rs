@@ -1,17 +1,19 @@
 //! Looks for damaged files while the data is still in memory, and replaces them.
 // See docs/design-rules.md#scrubbing.
 
+use core::cell::Cell;
 use core::time::Duration;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::rc::Rc;
 use std::thread;
 
-use otterkeeper_node::internal::{snapshot_gain, snapshot_health};
+use otterkeeper_node::internal::snapshot_health;
 use otterkeeper_node::lifecycle::Lifecycle;
-use otterkeeper_node::node::NodeInput;
+use otterkeeper_node::node::{self, NodeInput};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use crate::driver::NodeHandle;
+use super::facts::Machine;
 use crate::driver::disk::LogInspector;
 use crate::os;
 use crate::peer::Peers;
@@ -25,10 +27,10 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const POLL_EVERY: Duration = Duration::from_millis(20);
 
 pub(super) struct Scrubber {
-    pub(super) data: PathBuf,
-    pub(super) hub: NodeHandle,
+    pub(super) machine: Rc<Machine>,
     pub(super) peers: Peers,
     pub(super) log: LogInspector,
+    pub(super) reported: Cell<node::Damage>,
 }
 
 impl Scrubber {
@@ -41,18 +43,28 @@ impl Scrubber {
                 self.check_log(pause).await;
                 self.check_snapshot().await;
             }
+            if found() != self.reported.get() {
+                self.report();
+            }
         }
+    }
+
+    /// Tells the node what is damaged. It answers damaged data with a new snapshot.
+    fn report(&self) {
+        self.reported.set(found());
+        self.machine.report_disk_space();
+        self.machine.hub.hear(NodeInput::Damage(found()));
     }
 
     fn has_directory(&self) -> bool {
         let is_gone = !self.peers.data().is_in_place();
-        let sentence = || format!("the data directory {} is gone", self.data.display());
+        let sentence = || format!("the data directory {} is gone", self.machine.data.display());
         Damage::Directory.set(is_gone.then(sentence));
         !is_gone
     }
 
     fn check_markers(&self) {
-        let mend = |life: &Lifecycle| markers::mend(&self.data, life.record().history()?);
+        let mend = |life: &Lifecycle| markers::mend(&self.machine.data, life.record().history()?);
         if let Some((name, outcome)) = self.peers.life(|life, _| mend(life)) {
             Damage::Identity.found(&format!("the file {name} cannot be read"));
             if outcome.is_ok() {
@@ -88,7 +100,7 @@ impl Scrubber {
     /// snapshot comes first. A second one covers what the segment has received meanwhile.
     async fn replace_segment(&self, generation: u64) -> Option<()> {
         for _ in 0..2 {
-            self.rewrite_snapshot().await?;
+            self.await_repair().await?;
             if self.log.abandon(generation).await? {
                 return Some(());
             }
@@ -97,7 +109,7 @@ impl Scrubber {
     }
 
     async fn check_snapshot(&self) -> Option<()> {
-        let in_force = || self.hub.with_view(|view| view.snapshot().cloned());
+        let in_force = || self.machine.hub.with_view(|view| view.snapshot().cloned());
         let meta = in_force()?;
         let last = meta.last;
         if let Some(sentence) = self
@@ -108,28 +120,25 @@ impl Scrubber {
             sleep(10 * POLL_EVERY).await;
             (in_force()?.last == last).then_some(())?;
             Damage::Snapshot.found(&sentence);
-            self.rewrite_snapshot().await?;
+            self.await_repair().await?;
         }
         Damage::Snapshot.repaired();
         Some(())
     }
 
-    /// Waits until a new snapshot is in force, which covers the present log if that gets committed.
-    /// Returns `None` if there is no room for it, or if the disk fails to store it.
-    async fn rewrite_snapshot(&self) -> Option<()> {
-        let hub = &self.hub;
-        let free = os::free_bytes(&self.data).unwrap_or(u64::MAX);
-        (self.has_directory() && hub.with_view(snapshot_gain).fits(free)).then_some(())?;
+    /// Reports the damage, and waits until a new snapshot is in force. Returns `None` if there is
+    /// no room for it, or if the disk fails to store it.
+    async fn await_repair(&self) -> Option<()> {
+        let hub = &self.machine.hub;
+        self.has_directory().then_some(())?;
         let restore_folders = |data: &Path| {
             let mut names = ["log", "snapshots"].into_iter();
             names.try_for_each(|name| create_directory(&data.join(name)))
         };
         self.in_background(restore_folders).await?.ok()?;
 
-        let last = hub.with_view(|view| view.last().index);
-        until(|| hub.with_view(|view| view.applied() >= last || view.leader().is_none())).await;
         let (applied, before) = hub.with_view(|view| (view.applied(), snapshot_health(view)));
-        hub.notify(NodeInput::RewriteSnapshot);
+        self.report();
         let is_done = || {
             hub.with_view(|view| {
                 snapshot_health(view).saved > before.saved
@@ -145,7 +154,7 @@ impl Scrubber {
         &self,
         work: impl FnOnce(&Path) -> T + Send + 'static,
     ) -> Option<T> {
-        let ((sender, result), data) = (oneshot::channel(), self.data.clone());
+        let ((sender, result), data) = (oneshot::channel(), self.machine.data.clone());
         let run = move || {
             os::lower_priority();
             drop(sender.send(work(&data)));
@@ -156,6 +165,14 @@ impl Scrubber {
             .ok()?;
         result.await.ok()
     }
+}
+
+fn found() -> node::Damage {
+    let mut damage = node::Damage::default();
+    damage.data = Damage::is_repairing();
+    damage.metadata = Damage::Identity.is_open();
+    damage.directory = Damage::Directory.is_open();
+    damage
 }
 
 async fn until(holds: impl Fn() -> bool) -> Option<()> {

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::Peers;
 use super::link::HANDSHAKE_LIMIT;
 use super::wire::credentials::End;
-use super::wire::handshake::{Handshake, receive_handshake, send_handshake};
+use super::wire::handshake::{Handshake, Hello, receive_handshake, send_handshake};
 use super::wire::lane::LaneKind;
 use crate::driver::PeerProbe;
 use crate::storage::identity::Member;
@@ -22,20 +22,34 @@ impl Peers {
     /// # Errors
     /// Why the server cannot become a member.
     pub async fn meet(&self, id: NodeId, address: &str) -> Result<Member, String> {
-        let reply = self
-            .greet(id, address)
-            .await
-            .map_err(|why| why.explain(address))?;
-        self.life(|life, node| life.vet(&reply, node))?;
-        Ok(Member {
+        Ok(self.meet_with_share(id, address).await?.0)
+    }
+
+    /// Like [`Self::meet`], and also returns the enforced share of the server's memory budget.
+    pub(crate) async fn meet_with_share(
+        &self,
+        id: NodeId,
+        address: &str,
+    ) -> Result<(Member, Option<u64>), String> {
+        let hello = self.exchange_hellos(id, address).await;
+        let Hello {
+            greeting, budget, ..
+        } = hello.map_err(|why| why.explain(address))?;
+        self.life(|life, node| life.vet(&greeting, node))?;
+        let member = Member {
             node: id,
-            replica: reply.replica.number().into(),
-            clients: reply.clients,
-        })
+            replica: greeting.replica.number().into(),
+            clients: greeting.clients,
+        };
+        Ok((member, self.effective(budget).enforced_share()))
     }
 
     /// Exchanges handshakes with the server at `address`, which must be member `id`.
     pub(super) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
+        Ok(self.exchange_hellos(id, address).await?.greeting)
+    }
+
+    async fn exchange_hellos(&self, id: NodeId, address: &str) -> Result<Hello, NoReply> {
         self.resolve(id, address).await.map_err(NoReply::Silent)?;
         let exchange = async {
             let (mut socket, channel) = self.connect(id, address).await.map_err(NoReply::Silent)?;
@@ -62,7 +76,7 @@ impl Peers {
                     hello.from
                 )));
             }
-            Ok(hello.greeting)
+            Ok(hello)
         };
         let late = |_| Err(NoReply::Silent("timed out waiting for a reply".into()));
         timeout(HANDSHAKE_LIMIT, exchange)

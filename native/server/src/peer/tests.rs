@@ -118,8 +118,7 @@ fn a_default_budget_counts_although_its_member_was_empty_at_the_handshake() {
             }
         };
         timeout(Duration::from_secs(30), linked).await.unwrap();
-        let budget = one.peer(NodeId(2)).unwrap().budget.get();
-        assert_eq!(one.effective(budget).enforced_share(), Some(16 << 20));
+        assert_eq!(one.memory_share_of(NodeId(2)), Some(16 << 20));
     });
 }
 

@@ -17,6 +17,18 @@ const AMPLIFICATION: u64 = 3;
 const ABSENCE: Span = Span::from_ms(300_000);
 /// The memory of a log entry beside its encoded bytes.
 const PER_ENTRY: u64 = 96;
+/// The bytes that a snapshot may need in addition to those of the znodes.
+const BESIDE_ZNODES: u64 = 32 << 20;
+
+/// Why a snapshot is taken.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Trigger {
+    /// A file is damaged, or the state is in doubt.
+    Repair,
+    /// An operator wants one, or it is worthwhile [before it is due](early).
+    Asked,
+    Growth,
+}
 
 /// How many parts of a snapshot go to the disk.
 pub(super) struct Pace {
@@ -25,13 +37,15 @@ pub(super) struct Pace {
     pub(super) in_flight: u64,
 }
 
-/// Whether the tree is large enough for its snapshots to be paced and staggered.
+/// Whether the tree is large enough for its snapshots to be rare and staggered.
 pub(in crate::node) fn is_large(replica: &Replica) -> bool {
     replica.config.lean && replica.machine.tree.record_bytes() > replica.config.compact_bytes
 }
 
+/// A server saves every tree at the same pace. Lessons are slower, so that each part can be seen.
 pub(super) fn pace(replica: &Replica) -> Pace {
-    if is_large(replica) {
+    let crawls = replica.config.has(Flaw::SmallSnapshotCrawls) && !is_large(replica);
+    if replica.config.lean && !crawls {
         Pace {
             per_step: 8,
             in_flight: 32,
@@ -50,7 +64,7 @@ fn memory_after(index: Index, replica: &Replica) -> u64 {
     raft.log_bytes_after(index) + PER_ENTRY * raft.last().index.0.saturating_sub(index.0)
 }
 
-fn log_memory(replica: &Replica) -> u64 {
+pub(super) fn log_memory(replica: &Replica) -> u64 {
     let raft = &replica.raft;
     raft.log_bytes() + PER_ENTRY * (raft.last().index.0 + 1 - raft.first_index().0)
 }
@@ -61,8 +75,44 @@ fn absence_bytes(replica: &Replica) -> u64 {
 }
 
 impl Snapshots {
+    /// Why a snapshot should begin now, if the last one ends at `covered`.
+    pub(super) fn trigger(
+        &self,
+        asked: bool,
+        covered: Index,
+        replica: &Replica,
+    ) -> Option<Trigger> {
+        if self.taking.is_some() || self.receiving.is_some() || replica.now < self.retry_at {
+            return None;
+        }
+        let has_news = replica.applied.index > covered;
+        let may_begin = asked && has_news || !replica.raft.is_cutting();
+        if may_begin && self.can_repair(replica) {
+            Some(Trigger::Repair)
+        } else if asked && has_news {
+            Some(Trigger::Asked)
+        } else {
+            (may_begin && has_news && self.is_due(covered, replica)).then_some(Trigger::Growth)
+        }
+    }
+
+    fn can_repair(&self, replica: &Replica) -> bool {
+        let (raft, applied) = (&replica.raft, replica.applied.index);
+        self.repair_through.is_some_and(|through| {
+            // Without a leader, or after a truncation, those entries may never be committed.
+            let is_covered = applied >= through.min(raft.last().index) || raft.leader().is_none();
+            is_covered && applied > Index(0) && self.fits_on_disk(replica)
+        })
+    }
+
+    /// Whether a snapshot fits into the free space, even if it cannot be compressed.
+    fn fits_on_disk(&self, replica: &Replica) -> bool {
+        let znodes = replica.machine.tree.data_bytes();
+        self.free_bytes >= znodes + znodes / 4 + BESIDE_ZNODES
+    }
+
     /// Whether the log has grown, or the tree has shrunk, enough since the snapshot at `covered`.
-    pub(super) fn is_due(&self, covered: Index, replica: &Replica) -> bool {
+    fn is_due(&self, covered: Index, replica: &Replica) -> bool {
         let (raft, config) = (&replica.raft, &replica.config);
         // Entries that a peer still needs would outlast the snapshot, so they do not count.
         let end = self.needed_after(replica).unwrap_or(raft.last().index);
@@ -115,26 +165,6 @@ impl Snapshots {
         };
         bytes > least.max(proportion)
             || entries > config.compact_entries.max(2 * config.keep_entries)
-    }
-
-    /// Whether new entries must wait. They wait only for a snapshot that is under way, so a member
-    /// that cannot take one stops nothing.
-    pub(in crate::node) fn is_log_full(&self, replica: &Replica) -> bool {
-        log_memory(replica) > self.budget
-            && self.health.mismatch.is_none()
-            && (self.taking.is_some() || replica.raft.is_cutting())
-    }
-
-    /// Whether the log is full and the disk has stopped saving the snapshot. Reports that once per
-    /// `NodeConfig::stall_limit_max`.
-    pub(in crate::node) fn take_stall(&mut self, replica: &Replica) -> bool {
-        let is_full = replica.raft.is_log_full;
-        if is_full && replica.now < self.progressed_at + replica.config.stall_limit_max() {
-            return false;
-        }
-        self.progressed_at = replica.now;
-        self.health.stalls += u64::from(is_full);
-        is_full
     }
 
     /// Under overwrites, each frozen copy can come to need as much memory as the tree.

@@ -4,6 +4,7 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use crate::base::id::{LogId, NodeId};
 use crate::base::time::Time;
@@ -164,24 +165,33 @@ impl Raft {
         self.note(|| Note::Transfer { to, stage }, out);
     }
 
-    /// The voter with the longest log, among those that have answered within the longest election timeout and whose
-    /// clocks are not known to be wrong.
+    /// The successor, unless it is unfit.
+    pub(crate) fn fit_successor(&self) -> Option<NodeId> {
+        self.successor().filter(|id| self.is_fit(*id))
+    }
+
+    fn is_fit(&self, id: NodeId) -> bool {
+        !self.unfit.contains(&id) || self.config.has(Flaw::UnfitSuccessorChosen)
+    }
+
+    /// The voter with the longest log, among those that have answered within the longest election
+    /// timeout and whose clocks are not known to be wrong. Fit ones take precedence.
     fn successor(&self) -> Option<NodeId> {
         let State::Leader(leadership) = &self.state else {
             return None;
         };
         let lately = self.now - self.config.election_max;
         let voters = self.membership.voters();
-        let fit = leadership.peers.iter().filter(|peer| {
+        let able = leadership.peers.iter().filter(|peer| {
             // A member that restarted with a complete log stays in the probe state until the next entry.
             let follows = matches!(peer.stream, Stream::Replicate(_))
                 || peer.matched == self.log.last().index;
             follows
                 && lately <= peer.answered
                 && voters.contains(&peer.id)
-                && !self.has_wrong_clock(peer.id)
+                && (!self.has_wrong_clock(peer.id) || self.config.has(Flaw::UnfitSuccessorChosen))
         });
-        fit.max_by_key(|peer| (peer.matched, core::cmp::Reverse(peer.id)))
+        able.max_by_key(|peer| (self.is_fit(peer.id), peer.matched, Reverse(peer.id)))
             .map(|peer| peer.id)
     }
 }

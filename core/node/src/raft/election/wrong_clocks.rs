@@ -33,7 +33,7 @@ impl Raft {
         wrong.find_map(|(member, ahead)| (*member == id).then_some(*ahead))
     }
 
-    pub(in crate::raft) fn has_wrong_clock(&self, id: NodeId) -> bool {
+    pub(crate) fn has_wrong_clock(&self, id: NodeId) -> bool {
         self.offset(id).is_some()
     }
 

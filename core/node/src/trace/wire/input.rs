@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
 use crate::base::time::Span;
 use crate::config::Flaw;
-use crate::node::{Admin, NodeInput};
+use crate::node::{Admin, Damage, DiskSpace, NodeInput, PeerReport};
 use crate::request::{CloseReason, Identity, NodeRequest, Request};
 use crate::wire::WireError;
 use crate::wire::codec::{decoded, encoded};
@@ -60,6 +60,10 @@ enum Enclosed {
     OldCopy,
     SaveFailed(SaveId),
     CallerGone(u64),
+    DiskSpace(DiskSpace),
+    MemoryShare(Option<u64>),
+    Damage(Damage),
+    PeerReports(Vec<PeerReport>),
 }
 
 impl StoredInput {
@@ -114,6 +118,10 @@ impl StoredInput {
             NodeInput::OldCopy => Enclosed::OldCopy.seal(),
             NodeInput::SaveFailed(id) => Enclosed::SaveFailed(id).seal(),
             NodeInput::CallerGone { tag } => Enclosed::CallerGone(tag).seal(),
+            NodeInput::DiskSpace(space) => Enclosed::DiskSpace(space).seal(),
+            NodeInput::MemoryShare(share) => Enclosed::MemoryShare(share).seal(),
+            NodeInput::Damage(damage) => Enclosed::Damage(damage).seal(),
+            NodeInput::PeerReports(peers) => Enclosed::PeerReports(peers).seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -199,6 +207,10 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::OldCopy => NodeInput::OldCopy,
         Enclosed::SaveFailed(id) => NodeInput::SaveFailed(id),
         Enclosed::CallerGone(tag) => NodeInput::CallerGone { tag },
+        Enclosed::DiskSpace(space) => NodeInput::DiskSpace(space),
+        Enclosed::MemoryShare(share) => NodeInput::MemoryShare(share),
+        Enclosed::Damage(damage) => NodeInput::Damage(damage),
+        Enclosed::PeerReports(peers) => NodeInput::PeerReports(peers),
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

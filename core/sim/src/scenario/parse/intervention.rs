@@ -77,6 +77,8 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
             "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
             "settings" if *value == "server" => config.node = config.node.for_server(),
             "settings" if *value == "paper" => config.node = SimSettings::new(config.nodes).node,
+            "shares" => config.shares = value.split(',').map(number).collect::<Result<_, _>>()?,
+            "mishaps" => config.mishaps = *value == "on",
             "level" => config.level = level(value)?,
             "planted" => {
                 let bug =

@@ -2,6 +2,9 @@
 //! show. This module is unstable: any release may change it.
 
 use alloc::string::String;
+use alloc::vec::Vec;
+
+pub use otterkeeper_node::internal::InputKinds;
 
 use super::heal::heal;
 pub use super::life::Episode;
@@ -9,9 +12,11 @@ use super::life::simulate_episode;
 pub use super::load::Workload;
 use super::ordeal::Ordeal;
 pub use super::ordeal::{Lasting, OrdealKind};
-use super::{Failure, Gathered, load, mix_versions};
+pub use super::scarcity::Scarcity;
+use super::{Failure, Gathered, load, mix_versions, scarcity};
 use crate::base::rng::Rng;
 use crate::config::Flaw;
+use crate::sim::world::machine::AMPLE_SHARE;
 use crate::sim::{Sim, SimSettings};
 
 /// The part of a run to simulate. The seed still draws its details.
@@ -20,6 +25,7 @@ pub enum Part {
     Ordeal(OrdealKind),
     Load(Workload),
     Life(Episode),
+    Scarcity(Scarcity),
 }
 
 /// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
@@ -29,6 +35,10 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
         Part::Ordeal(kind) => simulate_ordeal(seed, kind, flaw),
         Part::Load(workload) => load::run(seed, flaw, Some(workload), &mut String::new()),
         Part::Life(episode) => simulate_episode(seed, episode, flaw),
+        Part::Scarcity(kind) => {
+            let unused = (&mut String::new(), &mut Default::default());
+            scarcity::run(seed, flaw, Some(kind), unused)
+        }
     }
 }
 
@@ -36,6 +46,7 @@ fn simulate_ordeal(seed: u64, kind: OrdealKind, flaw: Option<Flaw>) -> Option<Fa
     let mut rng = Rng::stream(seed, 16);
     let mut settings = SimSettings::as_shipped(if rng.chance(500) { 3 } else { 5 });
     settings.planted = flaw;
+    settings.shares = Vec::from([AMPLE_SHARE]);
     settings.workload = Some(Default::default());
     let is_upgrade = kind == OrdealKind::Upgrade;
     let level = settings.level - u32::from(is_upgrade);

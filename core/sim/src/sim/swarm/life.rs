@@ -19,6 +19,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use otterkeeper_node::internal::InputKinds;
 use otterkeeper_node::lifecycle::{Phase, Uid};
 
 use self::network::Network;
@@ -62,6 +63,7 @@ pub struct LifeOutcome {
     pub calls: u64,
     /// What the servers logged, and what was done to them.
     pub log: Vec<String>,
+    pub(super) sent: InputKinds,
 }
 
 struct World {
@@ -100,6 +102,9 @@ struct World {
 pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
     let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live();
+    for sim in world.clusters.values() {
+        world.outcome.sent.add(sim.sent);
+    }
     world.outcome
 }
 
@@ -137,6 +142,7 @@ impl World {
                 states: BTreeSet::new(),
                 calls: 0,
                 log: Vec::new(),
+                sent: InputKinds::default(),
             },
             rng,
         }

@@ -1,14 +1,15 @@
 //! Draws the cluster and the faults of a seed. Each family of faults is left out of half of the runs, so that
 //! a run stresses some things and not always all.
 
-use alloc::format;
 use alloc::string::String;
+use alloc::{format, vec};
 
 use super::SeedOptions;
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::config::{FEATURE_LEVEL, NodeConfig};
+use crate::sim::world::machine::AMPLE_SHARE;
 use crate::sim::{Faults, SimSettings, Workload};
 
 /// The last entry before a cluster that was restored from a backup.
@@ -205,6 +206,11 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
             draw_snapshots(&mut config.node, settings);
         }
     }
+    let budget = if is_server {
+        draw_budgets(&mut config, &mut Rng::stream(seed, 12), options.profile)
+    } else {
+        ""
+    };
     let leases = config.node.lease_reads;
     let age = match Rng::stream(seed, 11).below(100) {
         0..13 => {
@@ -229,15 +235,33 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
         ..usual
     });
     let plan = format!(
-        "{nodes} nodes,{}{}{}{}{}{}",
+        "{nodes} nodes,{}{}{budget}{}{}{}{}{}",
         if names.is_empty() { " calm" } else { &names },
         if is_server { ", server's settings" } else { "" },
+        if config.mishaps { ", mishaps" } else { "" },
         age,
         if leases { ", leases" } else { "" },
         if repeat { ", repeats" } else { "" },
         if reads { ", mostly read" } else { "" }
     );
     (config, plan)
+}
+
+/// Gives every member a memory budget, and describes them. The workload's tree fills the smallest.
+fn draw_budgets(config: &mut SimSettings, rng: &mut Rng, profile: Profile) -> &'static str {
+    config.mishaps = matches!(profile, Profile::Mixed | Profile::Storm) && rng.chance(300);
+    let small = |rng: &mut Rng| rng.between(2_000, 8_000) << rng.below(4);
+    let (shares, name) = match rng.below(10) {
+        _ if profile == Profile::Calm => (vec![AMPLE_SHARE], ""),
+        0..3 => (vec![small(rng)], ", a small budget"),
+        3..5 => {
+            let shares = (0..config.nodes).map(|_| small(rng) << rng.below(3));
+            (shares.collect(), ", unequal budgets")
+        }
+        _ => (vec![AMPLE_SHARE], ""),
+    };
+    config.shares = shares;
+    name
 }
 
 /// Gives a cluster the latencies of a data center, for which a server's timers are made.

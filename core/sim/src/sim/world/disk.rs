@@ -315,6 +315,11 @@ impl Disk {
         log.max(self.snapshot_last())
     }
 
+    pub(crate) fn snapshot_bytes(&self) -> u64 {
+        let parts = self.synced.snapshot.iter().flat_map(|image| &image.parts);
+        parts.map(|part| part.len() as u64).sum()
+    }
+
     fn snapshot_last(&self) -> Index {
         self.synced
             .snapshot

@@ -8,9 +8,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
+use otterkeeper_node::internal::fit_buffers;
 
 use super::clock::Clock;
 use super::disk::Disk;
+use super::machine::Machine;
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, Term};
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, NodeConfig};
@@ -51,6 +53,7 @@ pub(crate) struct Member {
     /// Whether the disk was put back from an older copy, so that votes and acknowledgements are lost.
     pub(crate) forgetful: bool,
     pub(crate) disk: Disk,
+    pub(crate) machine: Machine,
 }
 
 impl Member {
@@ -71,6 +74,7 @@ impl Member {
             conns: LiteMap::new(),
             calls: 0,
             disk: Disk::new(profile),
+            machine: Machine::default(),
         }
     }
 
@@ -171,10 +175,14 @@ impl Sim {
         self.boot_with(config);
     }
 
-    pub(crate) fn boot_with(&mut self, config: NodeConfig) {
+    pub(crate) fn boot_with(&mut self, mut config: NodeConfig) {
         let id = config.id;
         let now = self.clock(id);
-        let (entropy, notices) = (self.draw_entropy(), self.first_notices());
+        let (entropy, mut notices) = (self.draw_entropy(), self.first_notices());
+        if let Some(share) = self.share_of(id) {
+            fit_buffers(&mut config, share);
+            notices.push(NodeInput::MemoryShare(Some(share)));
+        }
         let (observed, flaw) = (Observed::new(self.now), self.flaw);
         let Some(member) = self.member_mut(id) else {
             return;
@@ -196,6 +204,7 @@ impl Sim {
                 member.calls = 0;
                 member.observed = observed;
                 member.notices = notices;
+                member.machine.restart();
                 if self.config.record {
                     self.trace.push(step);
                 }
@@ -329,7 +338,7 @@ impl Sim {
     }
 
     /// Whether both ends of a link admit each other, which drivers ask before they connect.
-    fn is_admitted(&self, from: NodeId, to: NodeId) -> bool {
+    pub(super) fn is_admitted(&self, from: NodeId, to: NodeId) -> bool {
         let admits = |host: NodeId, guest: NodeId| {
             let (Some(host), Some(guest_member)) = (self.member(host), self.member(guest)) else {
                 return false;
@@ -538,6 +547,7 @@ impl Sim {
             let conns = core::mem::take(&mut member.touched);
             inputs.push(NodeInput::Touched { conns });
         }
+        inputs.iter().for_each(|input| self.sent.insert(input));
         let record = self.config.record.then(|| inputs.clone());
         let shown = member.clock.at(now);
         node.handle(shown, inputs, &mut out);
@@ -625,6 +635,7 @@ impl Sim {
                 if let PeerMessage::Level { level, .. } = &mut message {
                     *level = self.members[place].level.min(*level);
                 }
+                self.damage_in_transit(&mut message);
                 self.send(id, to, PacketBody::Peer(Arc::new(message)));
             }
             NodeOutput::Reply {

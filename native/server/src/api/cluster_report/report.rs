@@ -5,6 +5,7 @@ use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
 use otterkeeper_api::status::{Lifecycle, Summary};
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::internal::{Unfit, unfitness, verdicts};
 use otterkeeper_node::members::MemberRole;
 use otterkeeper_node::node::{PeerState, View};
 use otterkeeper_node::raft::note::{Role, RoleReason};
@@ -41,7 +42,6 @@ pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
 
 fn of_node(peers: &Peers, hub: &NodeHandle, status: Summary) -> Report {
     let (totals, usage) = (Totals::read(hub), Usage::read());
-    let (disk_nearly_full, only_deletes) = peers.lacks_room();
     let (connections, changes) = (hub.connections(), changes(&hub.role_changes()));
     let lifecycle = Some(lifecycle(peers));
     hub.with_view(|view| Report {
@@ -74,8 +74,9 @@ fn of_node(peers: &Peers, hub: &NodeHandle, status: Summary) -> Report {
         reads: Some(totals.reads),
         writes: Some(totals.writes.all),
         syncs: Some(totals.syncs.all),
-        disk_nearly_full: Some(disk_nearly_full),
-        only_deletes: Some(only_deletes),
+        disk_nearly_full: Some(verdicts(view).lacks_room),
+        only_deletes: Some(verdicts(view).only_deletes),
+        unfit: Some(unfitness(view).into_iter().map(unfit_name).collect()),
         status: Some(Box::new(status)),
         links: links(&view, peers),
         changes: Some(changes),
@@ -175,5 +176,15 @@ fn reason_name(why: RoleReason) -> Reason {
         RoleReason::DiskStalled => Reason::DiskStalled,
         RoleReason::Removed => Reason::Removed,
         RoleReason::LeadershipTransferred => Reason::LeadershipTransferred,
+    }
+}
+
+fn unfit_name(why: Unfit) -> names::Unfit {
+    match why {
+        Unfit::CorruptMemory => names::Unfit::CorruptMemory,
+        Unfit::FullDisk => names::Unfit::FullDisk,
+        Unfit::WrongClock => names::Unfit::WrongClock,
+        Unfit::DamagedFiles => names::Unfit::DamagedFiles,
+        Unfit::LostDirectory => names::Unfit::LostDirectory,
     }
 }

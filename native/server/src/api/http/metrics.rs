@@ -5,6 +5,7 @@ mod zookeeper;
 
 use core::fmt::{Display, Write};
 
+use otterkeeper_node::internal::verdicts;
 use otterkeeper_node::node::View;
 use otterkeeper_node::raft::note::Role;
 use otterkeeper_node::service::quota::{Limits, Usage};
@@ -47,7 +48,7 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
         hub.with_view(|view| {
             state(view, &mut metrics);
             upkeep::put_history(&site.peers, view, &mut metrics);
-            upkeep::put_memory(&site.peers.memory(view), &mut metrics);
+            upkeep::put_memory(site.peers.budget(), view, &mut metrics);
             quotas(view, &mut metrics);
         });
     }
@@ -107,6 +108,8 @@ impl Metrics {
 
 /// What is known of the process without its node.
 fn process(site: &Site, metrics: &mut Metrics) {
+    let verdicts = site.peers.with_view(|view| verdicts(view).clone());
+    let verdicts = verdicts.unwrap_or_default();
     for (kind, name, help, value) in [
         (
             "gauge",
@@ -160,13 +163,13 @@ fn process(site: &Site, metrics: &mut Metrics) {
             "gauge",
             "disk_nearly_full",
             "1 while free disk space is below --disk-reserve-bytes.",
-            site.peers.lacks_room().0.into(),
+            verdicts.lacks_room.into(),
         ),
         (
             "gauge",
             "only_deletes",
             "1 while clients may only read and delete, because the disks of too many members are nearly full.",
-            site.peers.lacks_room().1.into(),
+            verdicts.only_deletes.into(),
         ),
     ] {
         metrics.put(kind, name, help, value);

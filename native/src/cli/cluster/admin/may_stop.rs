@@ -52,9 +52,11 @@ impl Args {
 
     fn judge(&self, cluster: &Cluster) -> Result<String, String> {
         if let Some(id) = self.member {
-            return cluster
-                .may_stop(id)
-                .map(|()| format!("member {id} may stop"));
+            cluster.may_stop(id)?;
+            if let Some(warning) = cluster.stop_warning(id) {
+                eprintln!("warning: {warning}");
+            }
+            return Ok(format!("member {id} may stop"));
         }
         cluster
             .members

@@ -41,7 +41,8 @@ pub(super) struct Add {
 #[derive(clap::Args)]
 struct Force {
     /// Make the change even if a majority of the resulting voters is unreachable. The cluster cannot serve
-    /// clients until they are back. Also removes a live voter while a promotion is pending.
+    /// clients until they are back. Also removes a live voter while a promotion is pending, and
+    /// adds a voter with too little memory for the tree.
     #[arg(long)]
     force: bool,
 }

@@ -18,6 +18,7 @@ use crate::sim::swarm::heal::converge;
 use crate::sim::verify::oracle::{Oracle, is_of_workload};
 use crate::sim::workload::contender::{Library, Task};
 use crate::sim::world::disk::Disk;
+use crate::sim::world::machine::AMPLE_SHARE;
 use crate::sim::{ClientId, FIRST_WORKER, LinkProfile, Sim, SimAction, SimSettings, Workload};
 
 /// The client that deletes what an earlier cluster's workload has left.
@@ -90,6 +91,7 @@ impl World {
         (config.start, config.log, config.planted) = (self.now, false, self.flaw);
         (config.link, config.disk) = (LinkProfile::new(1, 5), FAST_DISK);
         config.node.container_check = super::server::CONTAINER_CHECK;
+        config.shares = Vec::from([AMPLE_SHARE]);
         let snapshot = founders_disk.image().snapshot;
         config.begins_after = snapshot.map_or(Index(0), |it| it.meta.last.index);
         config.workload = Some(Workload {

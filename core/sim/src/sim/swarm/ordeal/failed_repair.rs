@@ -7,7 +7,7 @@ use otterkeeper_node::internal::snapshot_health;
 use super::{Flow, Ordeal, Over, SET_UP, WRITER};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
-use crate::node::NodeInput;
+use crate::node::{Damage, NodeInput};
 use crate::sim::{Property, Sim, SimAction};
 
 impl Ordeal<'_> {
@@ -23,7 +23,7 @@ impl Ordeal<'_> {
             let before = health(self.sim);
             let sound_parts = self.rng.below(4) as u32;
             self.fail_saves(victim, Some(sound_parts))?;
-            self.sim.notify(victim, NodeInput::RewriteSnapshot);
+            self.report_damage(victim, true);
             self.demand(
                 Property::MajorityCommits,
                 SET_UP,
@@ -46,8 +46,9 @@ impl Ordeal<'_> {
         let saved = health(self.sim).saved;
         // The scrubber asks again in each pass.
         for _ in 0..10 {
-            self.sim.notify(victim, NodeInput::RewriteSnapshot);
+            self.report_damage(victim, true);
             if self.wait(Span::from_ms(2_000), |sim| health(sim).saved > saved)? {
+                self.report_damage(victim, false);
                 self.sim.intervene(&SimAction::Kill(victim));
                 self.sim.intervene(&SimAction::Restart(victim));
                 return self.pass(Span::from_ms(500));
@@ -55,6 +56,12 @@ impl Ordeal<'_> {
         }
         let text = format!("member {victim} does not repair its files on a healthy disk");
         self.fail(Property::MajorityCommits, text)
+    }
+
+    fn report_damage(&mut self, id: NodeId, is_damaged: bool) {
+        let mut damage = Damage::default();
+        damage.data = is_damaged;
+        self.sim.notify(id, NodeInput::Damage(damage));
     }
 
     fn fail_saves(&mut self, id: NodeId, sound_parts: Option<u32>) -> Flow {

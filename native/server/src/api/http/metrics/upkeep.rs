@@ -1,12 +1,15 @@
 //! Metrics of what someone must look after: certificates, backups, mirrors, memory and damage.
 
+use core::time::Duration;
 use std::time::SystemTime;
 
-use otterkeeper_api::status::Memory;
+use otterkeeper_node::internal::snapshot_health;
 use otterkeeper_node::node::View;
 
 use super::Metrics;
+use crate::api::memory;
 use crate::driver::backup;
+use crate::driver::budget::Budget;
 use crate::peer::Peers;
 use crate::telemetry::certificate_expiry;
 use crate::telemetry::damage::Damage;
@@ -60,7 +63,8 @@ pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) 
     );
 }
 
-pub(super) fn put_memory(memory: &Memory, metrics: &mut Metrics) {
+pub(super) fn put_memory(budget: Budget, view: View<'_>, metrics: &mut Metrics) {
+    let memory = memory::usage(budget, view);
     let help = "Size of the tree as the memory budget counts it.";
     metrics.put("gauge", "tree_bytes", help, memory.tree_bytes);
     if let Some(limit) = memory.tree_limit_bytes {
@@ -69,6 +73,10 @@ pub(super) fn put_memory(memory: &Memory, metrics: &mut Metrics) {
     }
     let help = "1 while writes that grow the tree are refused.";
     metrics.put("gauge", "tree_full", help, u8::from(memory.is_full()));
+    let help =
+        "Time for which writes waited for a snapshot, because the log had filled its memory.";
+    let held_back = Duration::from_micros(snapshot_health(view).held_back.0).as_secs_f64();
+    metrics.put("counter", "writes_held_back_seconds_total", help, held_back);
 }
 
 pub(super) fn put_damage(metrics: &mut Metrics) {

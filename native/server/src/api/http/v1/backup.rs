@@ -6,7 +6,7 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_node::node::View;
+use otterkeeper_node::internal::has_every_write;
 use otterkeeper_node::request::Request;
 use serde::Deserialize;
 
@@ -61,12 +61,4 @@ pub(in crate::api::http) async fn backup(
         slot.answer(move |out| encode(&meta, &machine).try_for_each(|piece| out.send(piece)));
     let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
     Ok((kind, body).into_response())
-}
-
-/// Whether this member is the only voter, and has applied its whole log.
-fn has_every_write(view: View<'_>) -> bool {
-    view.outage().is_none()
-        && view.configuration().voters().eq([view.id()])
-        && !view.configuration().is_joint()
-        && view.applied() == view.last().index
 }

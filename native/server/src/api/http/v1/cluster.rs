@@ -73,12 +73,15 @@ pub(in crate::api::http) async fn may_stop(
     site: State<SiteHandle>,
     Extension(stage): Extension<Stage>,
     id: Path<u64>,
-) -> Result<StatusCode, Refusal> {
+) -> Result<Response, Refusal> {
     let member = members::show(site, id).await?;
     sleep(Cluster::REUSED_FOR).await;
     let cluster: Cluster = serde_json::from_slice(&stage.survey().await?).unwrap_or_default();
     cluster.may_stop(member.id).map_err(Refusal::conflict)?;
-    Ok(StatusCode::NO_CONTENT)
+    // The released reply has no body.
+    let warning = cluster.stop_warning(member.id);
+    let warning = warning.map(|text| [("otterkeeper-warning", text)]);
+    Ok((StatusCode::NO_CONTENT, warning, ()).into_response())
 }
 
 /// A state at once, and then two a second until the viewer goes.

@@ -244,10 +244,19 @@ async fn set_member(
         true => MemberRole::Learner,
         false => MemberRole::Voter,
     };
-    let member = match wanted.url {
+    let (member, share) = match wanted.url {
         Some(url) => new_member(&site, &hub, id, &url, standing).await?,
-        None => hub.with_view(|view| promoted(&view, id, standing))?,
+        None => {
+            let member = hub.with_view(|view| promoted(&view, id, standing))?;
+            (member, site.peers.memory_share_of(id))
+        }
     };
+    if !wanted.learner && !wanted.force {
+        let is_awaited = site.peers.life(|life, _| life.awaits(id));
+        if !is_awaited {
+            check(&site, &hub, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
+        }
+    }
     let (joining, leaving) = (vec![member], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &hub, id, request, wanted.force).await;
@@ -371,14 +380,14 @@ fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
     members.map(|member| (member.id, member.standing)).collect()
 }
 
-/// Contacts the server at `url` and describes it as a new member.
+/// Contacts the server at `url` and describes it as a new member, with its share of memory.
 async fn new_member(
     site: &Site,
     hub: &NodeHandle,
     id: NodeId,
     url: &str,
     standing: MemberRole,
-) -> Result<Member, Refusal> {
+) -> Result<(Member, Option<u64>), Refusal> {
     if !id.is_valid() {
         let why = format!("a member ID can be at most {}", NodeId::MAX_SERVER_ID);
         return Err(Refusal::bad_request(why));
@@ -409,15 +418,16 @@ async fn new_member(
         .check_no_rival()
         .await
         .map_err(Refusal::conflict)?;
-    let met = site.peers.meet(id, &address).await;
-    let met = met.map_err(Refusal::conflict)?;
-    Ok(Member {
+    let met = site.peers.meet_with_share(id, &address).await;
+    let (met, share) = met.map_err(Refusal::conflict)?;
+    let member = Member {
         id,
         replica: met.replica.number(),
         address,
         clients: met.clients,
         standing,
-    })
+    };
+    Ok((member, share))
 }
 
 /// Describes member `id` with another role.

@@ -11,6 +11,7 @@ use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStat
 use otterkeeper_api::{Decimal, legacy};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
+use otterkeeper_node::internal::verdicts;
 use otterkeeper_node::lifecycle::Phase;
 use otterkeeper_node::node::View;
 use otterkeeper_node::service::tree::Tree;
@@ -24,6 +25,7 @@ use crate::api::http::guard::{is_administrator, may_see_paths};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, check_loaded, running, stopping};
+use crate::api::memory;
 use crate::api::{largest_subtrees, warnings};
 use crate::driver::NodeHandle;
 use crate::peer::Peers;
@@ -45,7 +47,10 @@ impl Viewer {
         headers: &HeaderMap,
     ) -> Result<Self, Refusal> {
         let memory = site
-            .get(|site| site.peers.with_view(|view| site.peers.memory(view)))
+            .get(|site| {
+                site.peers
+                    .with_view(|view| memory::usage(site.peers.budget(), view))
+            })
             .await?;
         Ok(Self {
             is_admin: is_administrator(site, arrival, headers)
@@ -163,8 +168,7 @@ pub(in crate::api::http) fn for_members(peers: &Peers, hub: &NodeHandle) -> Summ
 
 fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
     let machine = view.machine();
-    let (disk_nearly_full, only_deletes) = peers.lacks_room();
-    let mut memory = peers.memory(view);
+    let mut memory = memory::usage(peers.budget(), view);
     if viewer.gets_subtrees {
         memory.largest_subtrees = largest_subtrees::find(machine.tree(), memory.tree_bytes);
     }
@@ -195,8 +199,8 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
         watches: view.watches().len(),
         quotas_exceeded: quotas_exceeded(machine.tree()),
         config_writers: config_acl::writers(machine, viewer.is_admin),
-        disk_nearly_full,
-        only_deletes,
+        disk_nearly_full: verdicts(view).lacks_room,
+        only_deletes: verdicts(view).only_deletes,
         memory: Some(memory),
         supersedes: peers
             .life(|life, _| life.supersedes().iter().map(ToString::to_string).collect()),

@@ -1,5 +1,5 @@
-//! Warnings about peers. Members try to connect several times in a second, and one warning in a minute is
-//! enough.
+//! Limits how often a warning is logged. Conditions are checked every second, and one warning a
+//! minute is enough.
 
 use core::cell::RefCell;
 use core::time::Duration;
@@ -14,16 +14,16 @@ const LIMIT: usize = 100;
 
 /// When each warning was given last.
 #[derive(Default)]
-pub(super) struct Warnings(RefCell<BTreeMap<String, Instant>>);
+pub(crate) struct Warnings(RefCell<BTreeMap<String, Instant>>);
 
 impl Warnings {
     /// Logs a sentence, unless it was logged lately.
-    pub(super) fn warn(&self, sentence: &str) {
+    pub(crate) fn warn(&self, sentence: &str) {
         self.warn_of(sentence, sentence);
     }
 
     /// Logs a sentence, unless there was another one on the same subject lately. Returns whether it did.
-    pub(super) fn warn_of(&self, subject: &str, sentence: &str) -> bool {
+    pub(crate) fn warn_of(&self, subject: &str, sentence: &str) -> bool {
         let is_due = self.is_due(subject, Instant::now());
         if is_due {
             tracing::warn!("{sentence}");

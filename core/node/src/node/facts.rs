@@ -1,0 +1,183 @@
+//! What a driver reports about its machine and its peers, and what the node concludes: whether
+//! clients may write, how large the tree may grow, and who should lead. Snapshots have their own
+//! policy, which gets its facts from here.
+// See docs/design-rules.md#facts.
+
+mod clocks;
+mod disk;
+mod fitness;
+mod memory;
+#[cfg(test)]
+mod tests;
+
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use self::clocks::Clocks;
+pub use self::clocks::WrongClock;
+use self::disk::Shortage;
+pub use self::fitness::{Handover, Unfit};
+pub use self::memory::TreeLimit;
+pub(super) use self::memory::client_bytes;
+use super::Node;
+use super::replica::Replica;
+use crate::base::id::{Index, NodeId};
+use crate::raft::Effect;
+
+/// The space on the disk that holds a member's data, in bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DiskSpace {
+    /// What the file system has left.
+    pub free: u64,
+    /// Files that the log has finished with, and will overwrite.
+    pub reusable: u64,
+    /// What must stay free, in addition to the space for the next snapshot.
+    pub reserve: u64,
+    /// The file of the snapshot in force.
+    pub snapshot_file: u64,
+}
+
+/// What is wrong with a member's files. The default is nothing.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Damage {
+    /// The log or the snapshot is damaged, which only a new snapshot can repair.
+    pub data: bool,
+    /// Another file that a start needs is damaged.
+    pub metadata: bool,
+    /// The data directory is gone.
+    pub directory: bool,
+}
+
+/// What a peer last said about itself.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PeerReport {
+    /// The peer.
+    pub id: NodeId,
+    /// The microseconds by which its clock is ahead of this member's; `None` unless it is connected.
+    pub clock_ahead: Option<i64>,
+    /// Its [`NodeInput::MemoryShare`](super::NodeInput::MemoryShare).
+    pub memory_share: Option<u64>,
+    /// Whether its disk is nearly full.
+    pub lacks_room: bool,
+    /// Whether its state does not match its digest.
+    pub is_corrupt: bool,
+    /// The index of this member's snapshot that it has rejected as corrupt.
+    pub rejected: Option<Index>,
+}
+
+impl PeerReport {
+    /// The report of a peer that has said nothing.
+    #[must_use]
+    pub const fn new(id: NodeId) -> Self {
+        Self {
+            id,
+            clock_ahead: None,
+            memory_share: None,
+            lacks_room: false,
+            is_corrupt: false,
+            rejected: None,
+        }
+    }
+}
+
+/// What a node has concluded from the facts, for its driver to show and to tell peers.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Verdicts {
+    /// Whether this member's disk is nearly full.
+    pub lacks_room: bool,
+    /// Whether so many disks are nearly full that clients may only delete.
+    pub only_deletes: bool,
+    /// `None` if no voter enforces a memory budget.
+    pub tree_limit: Option<TreeLimit>,
+    /// The clocks that have disagreed for some time.
+    pub wrong_clocks: Vec<WrongClock>,
+    /// A peer that has rejected this member's snapshot, and the index of that snapshot.
+    pub complaint: Option<(NodeId, Index)>,
+    /// This member's last attempt to give up its leadership because it is unfit.
+    pub handover: Option<Handover>,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Facts {
+    memory_share: Option<u64>,
+    damage: Damage,
+    peers: Vec<PeerReport>,
+    shortage: Shortage,
+    clocks: Clocks,
+    /// The configuration that the verdicts are for; `None` if the driver reports no facts.
+    judged: Option<Index>,
+    pub(super) verdicts: Verdicts,
+}
+
+impl Facts {
+    /// The voters that have reported, including those that cannot be reached any more.
+    fn voters<'a>(&'a self, replica: &'a Replica) -> impl Iterator<Item = &'a PeerReport> {
+        let configuration = replica.raft.configuration();
+        let votes = |id| {
+            configuration
+                .member(id)
+                .is_some_and(|it| it.standing.votes())
+        };
+        self.peers.iter().filter(move |it| votes(it.id))
+    }
+}
+
+impl Node {
+    pub(super) fn take_disk_space(&mut self, space: DiskSpace) {
+        let lacks_room = self.facts.shortage.check(space, &self.replica);
+        self.facts.verdicts.lacks_room = lacks_room;
+        self.snapshots
+            .take_disk_space(space, lacks_room, &mut self.replica);
+        self.limit_clients();
+    }
+
+    pub(super) fn take_memory_share(&mut self, share: Option<u64>) {
+        self.facts.memory_share = share;
+        self.snapshots.budget = share.unwrap_or(u64::MAX);
+        self.limit_clients();
+    }
+
+    pub(super) fn take_damage(&mut self, damage: Damage) {
+        self.facts.damage = damage;
+        if damage.data && !damage.directory {
+            self.snapshots.repair(self.replica.raft.last().index);
+        }
+    }
+
+    pub(super) fn take_peer_reports(&mut self, peers: Vec<PeerReport>, effects: &mut Vec<Effect>) {
+        let facts = &mut self.facts;
+        let complaint = peers.iter().find_map(|it| Some((it.id, it.rejected?)));
+        if complaint.is_some() && facts.verdicts.complaint.is_none() {
+            // Taking a snapshot verifies this member's state against its digest.
+            self.snapshots.repair(Index(0));
+        }
+        facts.verdicts.complaint = complaint;
+        facts.verdicts.wrong_clocks = facts.clocks.compare(&peers, &mut self.replica);
+        facts.peers = peers;
+        self.limit_clients();
+        self.leave_leadership_to_the_fit(effects);
+    }
+
+    /// A voter's limits end with its vote, without waiting for the next report.
+    pub(super) fn follow_voters(&mut self) {
+        let index = self.replica.raft.configuration_index();
+        if self.facts.judged.is_some_and(|judged| judged != index) {
+            self.limit_clients();
+        }
+    }
+
+    fn limit_clients(&mut self) {
+        let (facts, replica) = (&mut self.facts, &self.replica);
+        facts.judged = Some(replica.raft.configuration_index());
+        facts.verdicts.only_deletes = facts.is_room_short(replica);
+        facts.verdicts.tree_limit = facts.tree_limit(replica);
+        self.clients.set_room(!facts.verdicts.only_deletes);
+        let limit = facts.verdicts.tree_limit;
+        self.clients
+            .limit_tree(limit.map_or(u64::MAX, |it| it.bytes));
+    }
+}

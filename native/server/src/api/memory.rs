@@ -1,0 +1,76 @@
+//! How much of the memory budget is used, for the status, the metrics and the log.
+
+use indicatif::HumanBytes;
+use otterkeeper_api::status::{Memory, Warning};
+use otterkeeper_node::internal::{client_bytes, counted_bytes, verdicts};
+use otterkeeper_node::node::View;
+
+use crate::driver::budget::Budget;
+
+pub(crate) fn usage(budget: Budget, view: View<'_>) -> Memory {
+    let enforced = verdicts(view).tree_limit.map(|limit| limit.bytes);
+    Memory {
+        budget_bytes: budget.bytes,
+        tree_bytes: counted_bytes(view),
+        tree_limit_bytes: enforced.or(budget.share()),
+        enforced: enforced.is_some(),
+        largest_subtrees: Vec::new(),
+    }
+}
+
+pub(crate) fn warning(budget: Budget, view: View<'_>) -> Option<Warning> {
+    let memory = usage(budget, view);
+    if !memory.is_nearly_full() {
+        return clients_warning(budget, view);
+    }
+    let (kind, effect) = if memory.is_full() {
+        (Warning::TREE_FULL, "so writes that grow it are refused")
+    } else if memory.enforced {
+        let effect = "at which writes that grow it will be refused";
+        (Warning::TREE_NEARLY_FULL, effect)
+    } else {
+        let effect = "and nothing is refused until --memory-bytes is set";
+        (Warning::TREE_NEARLY_FULL, effect)
+    };
+    let message = format!(
+        "the tree uses {} of the {} that the memory budget allows, {effect}: {}",
+        HumanBytes(memory.tree_bytes),
+        HumanBytes(memory.tree_limit_bytes?),
+        remedy(view)
+    );
+    Some(Warning::new(kind, message))
+}
+
+/// Watches are on this member only, so its own budget counts.
+fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
+    let (tree, clients) = (counted_bytes(view), client_bytes(view));
+    let together = Memory {
+        tree_bytes: tree + clients,
+        tree_limit_bytes: budget.share(),
+        ..Memory::default()
+    };
+    together.is_nearly_full().then_some(())?;
+    let message = format!(
+        "{} watches and {} sessions use about {}, and the tree uses {}, of the {} that the memory \
+         budget allows; nothing is refused for that: look for a leak with `otterkeeper cluster \
+         clients`, or give this member more memory and raise --memory-bytes",
+        view.watches().len(),
+        view.machine().session_count(),
+        HumanBytes(clients),
+        HumanBytes(tree),
+        HumanBytes(budget.share()?)
+    );
+    Some(Warning::new(Warning::TREE_NEARLY_FULL, message))
+}
+
+/// How to make room in the tree. It names the member that sets the limit, if there is one.
+pub(super) fn remedy(view: View<'_>) -> String {
+    match verdicts(view).tree_limit {
+        Some(limit) if limit.is_uneven => format!(
+            "member {} has the least memory and sets this limit, so give it more memory and raise \
+             its --memory-bytes, remove it, or delete znodes",
+            limit.member
+        ),
+        _ => "delete znodes, or give every member more memory and raise --memory-bytes".into(),
+    }
+}

@@ -1,0 +1,166 @@
+//! Reports the facts about this machine to the node once a second, and logs what the node concludes.
+// See docs/design-rules.md#facts.
+
+use core::cell::Cell;
+use core::time::Duration;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use otterkeeper_node::base::id::LogId;
+use otterkeeper_node::internal::{
+    SnapshotHealth, Unfit, Verdicts, WrongClock, rejected_snapshot, snapshot_health, verdicts,
+};
+use otterkeeper_node::node::{DiskSpace, NodeInput, Outage, View};
+use tokio::task::yield_now;
+
+use crate::api;
+use crate::driver::budget::Budget;
+use crate::driver::{NodeHandle, memory};
+use crate::os::free_bytes;
+use crate::storage::snapshots::name_of;
+use crate::storage::wal::reusable_bytes;
+use crate::telemetry::damage::Damage;
+use crate::telemetry::log_limit::Warnings;
+
+const REPORT_EVERY: Duration = Duration::from_secs(1);
+
+pub(super) struct Machine {
+    pub(super) hub: NodeHandle,
+    pub(super) data: PathBuf,
+    pub(super) disk_reserve: u64,
+    pub(super) budget: Budget,
+    /// The snapshot that was measured last, and the length of its file.
+    pub(super) snapshot: Cell<(Option<LogId>, u64)>,
+}
+
+/// What was logged last.
+#[derive(Default)]
+struct Logged {
+    verdicts: Verdicts,
+    health: SnapshotHealth,
+    outage: Option<Outage>,
+    warnings: Warnings,
+}
+
+impl Machine {
+    pub(super) async fn report(self: Rc<Self>) {
+        let mut logged = Logged::default();
+        loop {
+            self.report_disk_space();
+            // Lets the node take the report.
+            yield_now().await;
+            self.hub.with_view(|view| {
+                logged.log_verdicts(&self, view);
+                logged.log_snapshots(view);
+                logged.log_outage(view);
+            });
+            memory::release_when_tight(self.budget, REPORT_EVERY).await;
+        }
+    }
+
+    pub(super) fn report_disk_space(&self) {
+        let in_force = self.hub.with_view(|view| Some(view.snapshot()?.last));
+        if self.snapshot.get().0 != in_force {
+            let file = in_force.map(|last| self.data.join("snapshots").join(name_of(last)));
+            let length = file.and_then(|file| Some(file.metadata().ok()?.len()));
+            self.snapshot.set((in_force, length.unwrap_or(0)));
+        }
+        let mut space = DiskSpace::default();
+        // A disk that does not say how full it is has room.
+        space.free = free_bytes(&self.data).unwrap_or(u64::MAX);
+        space.reusable = reusable_bytes();
+        space.reserve = self.disk_reserve;
+        space.snapshot_file = self.snapshot.get().1;
+        self.hub.hear(NodeInput::DiskSpace(space));
+    }
+}
+
+impl Logged {
+    fn log_verdicts(&mut self, machine: &Machine, view: View<'_>) {
+        let now = verdicts(view);
+        let before = core::mem::replace(&mut self.verdicts, now.clone());
+        if now.lacks_room && !before.lacks_room {
+            tracing::warn!(
+                "the disk that holds {} has less free space than --disk-reserve-bytes: free up space",
+                machine.data.display()
+            );
+        } else if before.lacks_room && !now.lacks_room {
+            tracing::info!("the disk has enough free space again");
+        }
+        if now.only_deletes && !before.only_deletes {
+            tracing::error!(
+                "clients may only delete, because the disks of too many members are nearly full"
+            );
+        } else if before.only_deletes && !now.only_deletes {
+            tracing::info!("clients may write again");
+        }
+        if let Some(handover) = now.handover.filter(|_| now.handover != before.handover) {
+            let trouble = if handover.why == Unfit::FullDisk {
+                "disk is nearly full"
+            } else {
+                "data is corrupt"
+            };
+            let to = handover.to;
+            tracing::warn!("this leader's {trouble}: transferring leadership to member {to}");
+        }
+        for clock in &now.wrong_clocks {
+            let subject = format!("the clock of member {}", clock.member);
+            let sentence = format!("{subject} is {}", describe(clock));
+            self.warnings.warn_of(&subject, &sentence);
+        }
+        if let Some(warning) = api::memory::warning(machine.budget, view) {
+            self.warnings.warn_of(&warning.kind, &warning.message);
+        }
+    }
+
+    fn log_snapshots(&mut self, view: View<'_>) {
+        let health = snapshot_health(view);
+        let before = core::mem::replace(&mut self.health, health);
+        if health.stalls > before.stalls {
+            tracing::warn!(
+                "the log has filled its share of memory-bytes and the snapshot is stuck, so this \
+                 member takes no writes and gives up any leadership: check its disk"
+            );
+        }
+        if health.long_holds > before.long_holds {
+            self.warnings.warn(
+                "writes were held back for more than a second, because the log filled its share of \
+                 memory-bytes before the snapshot was saved: use a faster disk, or raise \
+                 --memory-bytes",
+            );
+        }
+        Damage::Memory.set(health.mismatch.map(|index| {
+            format!("this member's data in memory does not match its digest at entry {index}")
+        }));
+        Damage::ReceivedSnapshot.set(rejected_snapshot(view).map(|(from, index)| {
+            format!("rejected the snapshot of member {from} at entry {index} as corrupt")
+        }));
+        Damage::SentSnapshot.set(verdicts(view).complaint.map(|(id, index)| {
+            format!("member {id} rejected this member's snapshot at entry {index} as corrupt")
+        }));
+    }
+
+    fn log_outage(&mut self, view: View<'_>) {
+        let before = core::mem::replace(&mut self.outage, view.outage());
+        if let Some(outage) = self.outage
+            && self.outage != before
+            && outage != Outage::NoLeader
+        {
+            tracing::warn!("this member is not serving clients: {outage}");
+        }
+    }
+}
+
+fn describe(clock: &WrongClock) -> String {
+    let seconds = clock.ahead.unsigned_abs() / 1_000_000;
+    let side = if clock.ahead < 0 {
+        "behind"
+    } else {
+        "ahead of"
+    };
+    if clock.is_outvoted {
+        format!("{seconds} s {side} the other members' clocks: correct the time on its machine")
+    } else {
+        format!("{seconds} s {side} that of another member: correct whichever is wrong")
+    }
+}
