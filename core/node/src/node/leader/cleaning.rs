@@ -1,6 +1,7 @@
 //! Removes expired znodes: containers that lost their last child, and znodes whose time to live is over. The leader
 //! looks through all of them now and then, a slice at a time, and proposes to remove the expired ones.
 
+use crate::base::id::Index;
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::node::replica::Replica;
@@ -9,21 +10,25 @@ use crate::service::machine::Cursor;
 
 /// Znodes looked at in one step, and so the most that one entry removes.
 const SLICE: usize = 1_000;
-/// Shortest time between two slices.
+/// The pause after a slice that led to no entry, and so has nothing else to wait for.
 const PAUSE: Span = Span::from_ms(10);
-/// Time between two slices for each znode that the first removes. That makes 10,000 a minute, as in ZooKeeper.
-const PAUSE_PER_ZNODE: Span = Span::from_ms(6);
 
 /// How far the leader has looked, and when it goes on.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Cleaning {
     due: Time,
     from: Option<Cursor>,
+    /// The entry of the previous slice in this round.
+    proposed: Option<Index>,
 }
 
 impl Cleaning {
     pub(in crate::node) const fn new(due: Time) -> Self {
-        Self { due, from: None }
+        Self {
+            due,
+            from: None,
+            proposed: None,
+        }
     }
 
     /// When the leader looks at the next slice. A leader that may not propose yet sets no timer: the event that allows
@@ -32,10 +37,20 @@ impl Cleaning {
         let machine = &replica.machine;
         // ZooKeeper removes the expired znodes that a mirror has.
         let has_work = machine.tree().expirable_count() != 0 && !machine.is_mirror();
-        match replica.serves_as_leader() && has_work {
-            true => self.due,
-            false => Time::NEVER,
+        if replica.serves_as_leader() && has_work && !self.waits_for_entry(replica) {
+            self.due.max(replica.now)
+        } else {
+            Time::NEVER
         }
+    }
+
+    /// One slice at a time leaves room for clients. But deep pipelines can create more than a slice
+    /// per commit, so the next one is also due once they have added half a slice of entries.
+    fn waits_for_entry(&self, replica: &Replica) -> bool {
+        self.proposed.is_some_and(|index| {
+            replica.applied.index < index
+                && replica.raft.last().index.0 < index.0 + SLICE as u64 / 2
+        })
     }
 
     /// Looks at the next slice, if it is time.
@@ -48,22 +63,25 @@ impl Cleaning {
         if replica.config.has(Flaw::EndsByAnotherClock) {
             now += Span::from_ms(1_000);
         }
-        let from = self.from.take();
+        let from = self.from.clone();
         let mut limits = (SLICE, replica.own_bytes());
         if replica.config.has(Flaw::CleanUpUnbounded) {
             limits.1 = usize::MAX;
         }
         let (znodes, next) = replica.machine.expired_within(from, limits, now.as_ms());
-        let pause = match next {
-            None => replica.config.container_check,
-            Some(_) => Span(PAUSE_PER_ZNODE.0 * znodes.len() as u64).max(PAUSE),
-        };
         let found = !znodes.is_empty();
-        if found {
-            // A leader that is too busy finds them again in the next round.
-            replica.propose(&LogCommand::Clean { znodes });
+        self.proposed = None;
+        self.due = replica.now + PAUSE;
+        if found && !replica.propose(&LogCommand::Clean { znodes }) {
+            // Skipping the slice would let a busy leader fall behind for good.
+            return;
         }
-        self.due = replica.now + pause;
+        if next.is_none() {
+            self.due = replica.now + replica.config.container_check;
+        } else if found {
+            self.proposed = Some(replica.raft.last().index);
+            self.due = replica.now;
+        }
         if replica.config.has(Flaw::CleansOnce) && found {
             self.due = Time::NEVER;
         }
@@ -76,8 +94,49 @@ mod tests {
     use alloc::format;
     use alloc::vec::Vec;
 
-    use crate::node::tests::{Alone, read, write};
-    use crate::request::ReadKind;
+    use super::*;
+    use crate::node::NodeInput;
+    use crate::node::tests::{Alone, op, read, write};
+    use crate::request::{ReadKind, Request};
+
+    fn expirables(alone: &Alone) -> u64 {
+        alone.node.view().machine().tree().expirable_count()
+    }
+
+    #[test]
+    fn cleaning_keeps_up_with_creation() {
+        let mut alone = Alone::with(|config| config.container_check = Span::from_ms(1_000));
+        let (conn, ..) = alone.open();
+        for second in 0..5 {
+            let creates = (0..2_500).map(|it| op(&format!("create -t 500 /{second}-{it}")));
+            alone.ask(conn, Request::Multi(creates.collect())).unwrap();
+            alone.pass(1_000);
+            assert!(expirables(&alone) <= 2_500, "in second {second}");
+        }
+    }
+
+    #[test]
+    fn a_slice_waits_for_the_previous_one_unless_clients_outrun_it() {
+        let mut alone = Alone::with(|config| config.container_check = Span::from_ms(2_000));
+        let (conn, ..) = alone.open();
+        let creates = (0..4 * SLICE).map(|it| op(&format!("create -t 1 /{it}")));
+        alone.ask(conn, Request::Multi(creates.collect())).unwrap();
+        let before = alone.zxid().0;
+        let mut now = alone.node.cleaning.due;
+        // These steps never report a write as durable, so nothing is applied.
+        let mut entries_after = |writes: u64| {
+            let inputs = (0..writes).map(|tag| NodeInput::client(conn, tag, write("set /0 x")));
+            alone.node.handle(now, inputs, &mut Vec::new());
+            for _ in 0..5 {
+                now += PAUSE;
+                alone.node.handle(now, [], &mut Vec::new());
+            }
+            alone.node.replica.raft.last().index.0 - before
+        };
+        assert_eq!(entries_after(0), 1);
+        assert_eq!(entries_after(499), 1 + 499);
+        assert_eq!(entries_after(1), 1 + 500 + 1);
+    }
 
     #[test]
     fn a_clean_up_of_long_paths_is_split_into_entries_that_fit() {
@@ -112,7 +171,7 @@ mod tests {
         let mut gone = Vec::new();
         for second in 0..200 {
             alone.pass(1_000);
-            alone.ask(conn, crate::request::Request::Ping).unwrap();
+            alone.ask(conn, Request::Ping).unwrap();
             gone.extend(alone.events().into_iter().map(|event| (second / 60, event)));
         }
         let gone: Vec<_> = gone

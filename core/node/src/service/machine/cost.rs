@@ -84,6 +84,7 @@ impl Machine {
             LogCommand::Expire { sessions, .. } => {
                 sessions.iter().map(|it| owned(it.session)).sum()
             }
+            LogCommand::Clean { znodes } => znodes.len() as u64,
             LogCommand::Write { request, .. } => {
                 let ops = request.operations();
                 self.with_parents(ops.len(), ops.iter().filter_map(child))
