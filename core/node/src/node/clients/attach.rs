@@ -35,9 +35,6 @@ impl Clients {
         if only_reads {
             return self.open_read_only(conn, tag, timeout_ms, replica);
         }
-        if connect.session == SessionId(0) && !self.tree_limit.admits_session(replica) {
-            return self.close(conn, CloseCause::Refused, replica);
-        }
         let origin = self.next_origin(replica);
         let ticket = origin.ticket;
         let command = if connect.session == SessionId(0) {

@@ -1,8 +1,14 @@
 //! What clients may still do when the tree has reached its share of the memory budget.
 // See docs/design-rules.md#memory-budget.
 
+mod parents;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use litemap::LiteMap;
 
+use self::parents::{Parents, Paths};
 use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
 use crate::node::replica::Replica;
@@ -28,43 +34,47 @@ pub(super) struct TreeLimit {
 }
 
 /// Room beyond the limit. It counts from the moment when the tree became full, so it is there even
-/// if writes in flight, or a lowered limit, have left the tree far above that.
+/// if writes in flight, or a lowered limit, have left the tree far above that. Each [`Purpose`] has
+/// its own part, so that a runaway of one kind starves no other.
 #[derive(Clone)]
 pub(super) struct Reserve {
     slots: usize,
-    sessions_before: u64,
-    /// For ephemeral znodes, this is an upper bound until the next recount.
-    used: Slots,
+    /// An upper bound until the next recount.
+    ephemerals: usize,
+    guards: usize,
+    parents: Parents,
     loans: LiteMap<SessionId, Loan>,
     recount_at: Time,
 }
 
+/// The slots that one session holds.
 #[derive(Clone)]
 struct Loan {
     ephemerals_before: usize,
-    used: Slots,
+    guards: usize,
 }
-
-/// A count for each [`Purpose`] but the last, so that a runaway of one kind starves no other.
-type Slots = [usize; 3];
 
 /// What a write would do to the size of the tree.
 #[derive(Default)]
 pub(super) struct Growth {
     added: usize,
-    freed: usize,
-    purpose: Purpose,
+    /// The paths that it deletes, with their bytes.
+    deleted: Vec<(String, usize)>,
+    parents: Paths,
+    has_ephemeral: bool,
+    has_guard: bool,
+    has_data: bool,
 }
 
-/// What a write adds, from the strongest claim on the reserve to none.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+/// What an operation adds.
+#[derive(Clone, Copy)]
 enum Purpose {
-    #[default]
     Ephemeral,
     /// An ACL or a quota, which may stop the runaway.
     Guard,
     /// An empty znode, such as the parent of a lock.
     Parent,
+    /// Anything else. It has no claim on the reserve.
     Data,
 }
 
@@ -82,55 +92,72 @@ impl TreeLimit {
             self.reserve = None;
             return None;
         }
+        let slots = (self.bytes / BYTES_PER_SLOT) as usize;
         Some(self.reserve.get_or_insert_with(|| Reserve {
-            slots: (self.bytes / BYTES_PER_SLOT) as usize,
-            sessions_before: replica.machine.session_count(),
-            used: Slots::default(),
+            slots,
+            ephemerals: 0,
+            guards: 0,
+            parents: Parents::new(slots.saturating_mul(SMALL_BYTES)),
             loans: LiteMap::new(),
             recount_at: replica.now,
         }))
     }
-
-    pub(super) fn admits_session(&mut self, replica: &Replica) -> bool {
-        self.reserve(replica)
-            .is_none_or(|it| replica.machine.session_count() < it.sessions_before + it.slots as u64)
-    }
 }
 
 impl Reserve {
-    /// Whether a write may go ahead. Each `unanswered` request of its session may hold a slot too.
+    /// Whether a write may go ahead. `unanswered` counts the requests of a session, each of which
+    /// may hold a slot too. It gives `None` for a session that has no connection here.
     pub(super) fn admits(
         &mut self,
-        growth: &Growth,
+        growth: Growth,
         session: SessionId,
-        unanswered: usize,
+        unanswered: impl Fn(SessionId) -> Option<usize>,
         replica: &Replica,
     ) -> bool {
-        if growth.added <= growth.freed {
+        // Deleting a borrowed znode refills the reserve, so it cannot also pay for something new.
+        let deleted = growth.deleted.iter();
+        let deleted = deleted.filter(|(path, _)| !self.parents.contains(session, path));
+        if growth.added <= deleted.map(|(_, bytes)| bytes).sum() {
             return true;
         }
-        if growth.purpose == Purpose::Data || growth.added > SMALL_BYTES {
+        if growth.has_data || growth.added > SMALL_BYTES {
             return false;
         }
-        let kind = growth.purpose as usize;
-        if self.used[kind] >= self.slots && replica.now >= self.recount_at {
+        if !self.has_room(&growth) && replica.now >= self.recount_at {
+            self.parents.recount(&unanswered, &replica.machine);
             self.recount(replica);
         }
-        if self.used[kind] >= self.slots {
+        if !self.has_room(&growth) {
             return false;
         }
-        let owned = replica.machine.tree.ephemeral_count_of(session);
-        let loan = self.loans.entry(session).or_insert(Loan {
-            ephemerals_before: owned,
-            used: Slots::default(),
-        });
-        loan.used[Purpose::Ephemeral as usize] = loan.ephemerals(owned);
-        if loan.used[kind] + unanswered >= SLOTS_PER_SESSION {
+        let tree = &replica.machine.tree;
+        let unanswered = unanswered(session).unwrap_or(0);
+        if !growth.parents.is_empty() && !self.parents.has_share(session, unanswered, tree) {
             return false;
         }
-        loan.used[kind] += 1;
-        self.used[kind] += 1;
+        if growth.has_ephemeral || growth.has_guard {
+            let owned = tree.ephemeral_count_of(session);
+            let loan = self.loans.entry(session).or_insert(Loan {
+                ephemerals_before: owned,
+                guards: 0,
+            });
+            if growth.has_ephemeral && loan.ephemerals(owned) + unanswered >= SLOTS_PER_SESSION
+                || growth.has_guard && loan.guards >= SLOTS_PER_SESSION
+            {
+                return false;
+            }
+            loan.guards += usize::from(growth.has_guard);
+        }
+        self.ephemerals += usize::from(growth.has_ephemeral);
+        self.guards += usize::from(growth.has_guard);
+        self.parents.lend(session, growth.parents);
         true
+    }
+
+    fn has_room(&self, growth: &Growth) -> bool {
+        (!growth.has_ephemeral || self.ephemerals < self.slots)
+            && (!growth.has_guard || self.guards < self.slots)
+            && (growth.parents.is_empty() || self.parents.has_room())
     }
 
     fn recount(&mut self, replica: &Replica) {
@@ -138,7 +165,7 @@ impl Reserve {
         self.recount_at = replica.now + RECOUNT_EVERY;
         self.loans.retain(|id, _| machine.session(*id).is_some());
         let loans = self.loans.iter();
-        self.used[Purpose::Ephemeral as usize] = loans
+        self.ephemerals = loans
             .map(|(id, loan)| loan.ephemerals(machine.tree.ephemeral_count_of(*id)))
             .sum();
     }
@@ -165,7 +192,8 @@ impl Growth {
             }
             Op::SetAcl { path, acl, .. } => self.grow(path, acl_len(acl), Purpose::Guard),
             Op::Delete { path, .. } => {
-                self.freed += data_len(path, tree).map_or(0, |len| path.len() + len)
+                let freed = data_len(path, tree).map(|len| (path.clone(), path.len() + len));
+                self.deleted.extend(freed);
             }
             Op::Check { .. } => {}
         }
@@ -181,7 +209,8 @@ impl Growth {
     ) {
         let is_sequential = mode.is_sequential();
         // Clients that make sure of a path expect `NodeExists`.
-        if !is_sequential && data_len(path, tree).is_some_and(|old| old >= len) && self.freed == 0 {
+        let exists = !is_sequential && data_len(path, tree).is_some_and(|old| old >= len);
+        if exists && self.deleted.is_empty() {
             return;
         }
         let purpose = if mode.is_ephemeral() {
@@ -196,12 +225,16 @@ impl Growth {
     }
 
     fn grow(&mut self, path: &str, bytes: usize, purpose: Purpose) {
-        if bytes > 0 {
-            let is_quota = path.starts_with(path::QUOTA);
-            self.added += bytes;
-            self.purpose = self
-                .purpose
-                .max(if is_quota { Purpose::Guard } else { purpose });
+        if bytes == 0 {
+            return;
+        }
+        self.added += bytes;
+        match purpose {
+            _ if path.starts_with(path::QUOTA) => self.has_guard = true,
+            Purpose::Guard => self.has_guard = true,
+            Purpose::Ephemeral => self.has_ephemeral = true,
+            Purpose::Parent => self.parents.push((path.into(), bytes)),
+            Purpose::Data => self.has_data = true,
         }
     }
 }

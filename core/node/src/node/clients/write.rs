@@ -160,13 +160,14 @@ impl Clients {
             return Err(RefusalCause::EphemeralLimit.into());
         }
         let pending = self.pending_bytes();
-        let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
         if let Some(reserve) = self.tree_limit.reserve(replica) {
             let growth = request.growth(replica.machine.tree());
-            if !reserve.admits(&growth, session, client.replies.len(), replica) {
+            let unanswered = |id| Some(self.conns.get(self.serving.get(&id)?)?.replies.len());
+            if !reserve.admits(growth, session, unanswered, replica) {
                 return Err(RefusalCause::MemoryFull.into());
             }
         }
+        let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
         let number = client.numbered + 1;
         let beside = client.ids.encoded().len() + BESIDE_REQUEST;
         let command = request.encode((session, epoch, number), &client.ids, &mut self.room);
