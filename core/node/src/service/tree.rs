@@ -20,6 +20,7 @@ use crate::service::quota::{self, Limits, Usage};
 mod acls;
 mod block;
 mod guesses;
+mod large;
 mod loader;
 pub(crate) mod record;
 #[cfg(test)]
@@ -168,9 +169,14 @@ impl Tree {
 
     fn weight_below(&self, path: &str) -> map::Weight {
         let [start, end] = bounds(path);
-        let levels = (path::depth(path) as u64 + 1..).map(|depth| {
-            self.znodes.weight_before(key_at(depth, &end))
-                - self.znodes.weight_before(key_at(depth, &start))
+        self.weight_between(path::depth(path) as u64 + 1, &start, &end)
+    }
+
+    /// The weight of the znodes of this depth or deeper whose paths are in a range.
+    fn weight_between(&self, depth: u64, start: &str, end: &str) -> map::Weight {
+        let levels = (depth..).map(|depth| {
+            self.znodes.weight_before(key_at(depth, end))
+                - self.znodes.weight_before(key_at(depth, start))
         });
         // Each level of a subtree has a znode if a deeper level has one.
         levels
@@ -202,7 +208,8 @@ impl Tree {
 
     /// The size that counts against the memory budget. It depends only on the contents, so all
     /// members agree on it, and a delete lowers it at once.
-    pub(crate) const fn counted_bytes(&self) -> u64 {
+    #[must_use]
+    pub const fn counted_bytes(&self) -> u64 {
         self.record_bytes + PER_ZNODE * self.count() + self.index_bytes + self.acls.bytes
     }
 

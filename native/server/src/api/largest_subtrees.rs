@@ -1,39 +1,36 @@
-//! Finds where the tree's memory goes, without visiting all of it.
+//! Finds where the tree's memory goes.
 
 use std::collections::BinaryHeap;
 
 use otterkeeper_api::status::Subtree;
+use otterkeeper_node::service::quota::Usage;
 use otterkeeper_node::service::tree::Tree;
 
-/// The search runs on the node's thread, so it weighs only so many znodes.
-const WEIGHED: usize = 2_000;
 const LISTED: usize = 5;
 
-/// The deepest subtrees that explain most of the `counted` bytes, largest first.
-pub(super) fn find(tree: &Tree, counted: u64) -> Vec<Subtree> {
+/// The deepest subtrees that explain most of the tree's size, largest first. This passes over all
+/// children of each large znode, so it must not run on the node's thread.
+pub(super) fn find(tree: &Tree) -> Vec<Subtree> {
+    let counted = tree.counted_bytes();
+    let whole = tree.usage("/");
     // The tree knows the data below each znode. Paths and metadata count as their average.
-    let per_znode = counted.saturating_sub(tree.usage("/").bytes as u64) / tree.count().max(1);
-    let weigh = |path: String| {
-        let usage = tree.usage(&path);
-        let znodes = usage.count as u64;
-        (usage.bytes as u64 + znodes * per_znode, znodes, path)
-    };
-    let (mut ahead, mut found, mut left) =
-        (BinaryHeap::from([weigh("/".into())]), Vec::new(), WEIGHED);
-    while let Some((bytes, znodes, path)) = ahead.pop() {
-        let children = tree.children(&path).take(left / 2);
-        let mut large = Vec::from_iter(children.map(|it| weigh(it.to_path())));
-        left -= large.len();
-        large.retain(|(bytes, ..)| *bytes > counted / 20);
-        if large.iter().map(|(bytes, ..)| bytes).sum::<u64>() < bytes / 2 {
+    let per_znode = counted.saturating_sub(whole.bytes as u64) / tree.count().max(1);
+    let size = |usage: Usage| usage.bytes as u64 + usage.count as u64 * per_znode;
+    let entry = |(path, usage): (String, Usage)| (size(usage), usage.count as u64, path);
+    let mut ahead = BinaryHeap::from([entry(("/".into(), whole))]);
+    let mut found = Vec::new();
+    while found.len() < LISTED
+        && let Some((bytes, znodes, path)) = ahead.pop()
+    {
+        let large = tree.large_children(&path, |usage| size(usage) > counted / 20);
+        if large.iter().map(|(_, usage)| size(*usage)).sum::<u64>() < bytes / 2 {
             found.push(Subtree {
                 path,
                 znodes,
                 bytes,
             });
         }
-        ahead.extend(large);
+        ahead.extend(large.into_iter().map(entry));
     }
-    found.truncate(LISTED);
     found
 }

@@ -7,7 +7,7 @@ use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::names::State as ServerState;
-use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStatus};
+use otterkeeper_api::status::{MemberStatus, Mirror, Status, Subtree, Summary, WaitingStatus};
 use otterkeeper_api::{Decimal, legacy};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
@@ -15,6 +15,7 @@ use otterkeeper_node::internal::verdicts;
 use otterkeeper_node::lifecycle::Phase;
 use otterkeeper_node::node::View;
 use otterkeeper_node::service::tree::Tree;
+use tokio::task::spawn_blocking;
 
 use super::members;
 use crate::api::cluster_report::{
@@ -34,10 +35,10 @@ use crate::peer::Peers;
 const SUBTREES_LISTED: usize = 100;
 
 /// What the sender of a request may see.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 struct Viewer {
     is_admin: bool,
-    gets_subtrees: bool,
+    largest_subtrees: Vec<Subtree>,
 }
 
 impl Viewer {
@@ -52,12 +53,21 @@ impl Viewer {
                     .with_view(|view| memory::usage(site.peers.budget(), view))
             })
             .await?;
+        let mut largest_subtrees = Vec::new();
+        if memory.is_some_and(|it| it.is_nearly_full())
+            && may_see_paths(site, arrival, headers).await
+            && let Some(tree) = site
+                .get(|site| site.peers.with_view(|view| view.machine().tree().clone()))
+                .await?
+        {
+            let search = spawn_blocking(move || largest_subtrees::find(&tree));
+            largest_subtrees = search.await.map_err(|_| stopping())?;
+        }
         Ok(Self {
             is_admin: is_administrator(site, arrival, headers)
                 .await
                 .unwrap_or(false),
-            gets_subtrees: memory.is_some_and(|it| it.is_nearly_full())
-                && may_see_paths(site, arrival, headers).await,
+            largest_subtrees,
         })
     }
 }
@@ -169,9 +179,7 @@ pub(in crate::api::http) fn for_members(peers: &Peers, hub: &NodeHandle) -> Summ
 fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
     let machine = view.machine();
     let mut memory = memory::usage(peers.budget(), view);
-    if viewer.gets_subtrees {
-        memory.largest_subtrees = largest_subtrees::find(machine.tree(), memory.tree_bytes);
-    }
+    memory.largest_subtrees = viewer.largest_subtrees;
     Summary {
         state: if peers.is_removed() {
             ServerState::Removed
