@@ -205,9 +205,44 @@ impl Warning {
     /// The kind of warning that a server has while it accepts unprotected connections.
     pub const ALLOW_PLAIN: &str = "allow_plain";
 
+    /// Every kind that a server reports. A test compares the manual with this list.
+    pub const KINDS: &[&str] = &[
+        Self::ALLOW_PLAIN,
+        "backup",
+        "certificate",
+        Self::COULD_FOUND_RIVAL,
+        Self::DAMAGE,
+        "distance",
+        Self::LATE_WRITE,
+        "repaired_damage",
+        Self::RIVAL_CLUSTER,
+        Self::TREE_FULL,
+        Self::TREE_NEARLY_FULL,
+        "twin",
+        "unprotected_administration",
+        "unprotected_membership",
+        "waiting_server",
+    ];
+
     #[must_use]
     pub fn new(kind: &str, message: impl Into<String>) -> Self {
+        debug_assert!(Self::KINDS.contains(&kind), "KINDS lacks {kind}");
         let (kind, message) = (kind.to_owned(), message.into());
         Self { kind, message }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_lists_every_kind_of_warning() {
+        let page = include_str!("../../../docs/http.md");
+        let mut sections = page.split("\n## ");
+        let section = sections.find(|it| it.starts_with("Warnings")).unwrap();
+        let rows = section.lines().skip_while(|it| !it.starts_with("|---"));
+        let kinds = rows.filter_map(|it| it.strip_prefix("| `")?.split('`').next());
+        assert_eq!(Vec::from_iter(kinds), Warning::KINDS);
     }
 }
