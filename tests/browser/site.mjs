@@ -99,7 +99,7 @@ visit("a newcomer's questions are answered in the first three results", 1280, as
     ["how do I install it", "deploy.html#install"],
     ["migrate from ZooKeeper", "from-zookeeper.html"],
     ["restore a backup", "recovery.html#restore-a-backup"],
-    ["how much memory", "performance.html#sizing"],
+    ["how much memory", "deploy.html#sizing"],
     ["enable TLS", "security.html"],
   ]) {
     await page.goto(`${home}manual/?search=${encodeURIComponent(question)}`);

@@ -2,7 +2,7 @@
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
-use otterkeeper_tests::process::{Cluster, metric, wait_for_success, wait_until};
+use otterkeeper_tests::process::{Cluster, metric, otterkeeper, wait_for_success, wait_until};
 
 use crate::server::lifecycle::{doctor, get};
 
@@ -114,9 +114,79 @@ fn the_budget_of_each_added_voter_limits_all_members() {
 
 #[test]
 fn a_new_cluster_has_a_budget_unless_it_is_turned_off() {
-    for (flags, is_enforced) in [(&[][..], true), (&["--memory-bytes=0"], false)] {
-        let memory = get(&Cluster::start_with(1, flags), 0, "/api/v1/status")["memory"].take();
+    for (flags, is_enforced, logged) in [
+        (&[][..], true, "iB, from the "),
+        (&["--memory-bytes=0"], false, "there is no memory budget"),
+    ] {
+        let cluster = Cluster::start_with(1, flags);
+        cluster.wait_for_log(0, logged);
+        let memory = get(&cluster, 0, "/api/v1/status")["memory"].take();
         assert_eq!(memory["enforced"], is_enforced);
         assert_eq!(memory["budget_bytes"].is_u64(), is_enforced);
+    }
+}
+
+#[test]
+fn doctor_names_the_runaway_among_many_tenants() {
+    let cluster = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
+    let zk = &cluster.member(0).zk;
+    let mut wire = Wire::session(zk, 40_000);
+    let mut paths = vec!["/tenants".to_owned()];
+    paths.extend((0..3_000).map(|number| format!("/tenants/t{number}")));
+    paths.push("/tenants/t777/queue".into());
+    for batch in paths.chunks(500) {
+        for path in batch {
+            wire.request(1, 1, &Jute::create(path, b"", 0).0);
+        }
+        for _ in batch {
+            assert_eq!(error_of(&wire.frame().unwrap()), Some(0));
+        }
+    }
+    run_away(zk, "/tenants/t777/queue/job-", 100_000, SEQUENTIAL);
+    let said = doctor(&cluster, 0);
+    assert!(said.contains("subtrees: /tenants/t777/queue ("), "{said}");
+}
+
+#[test]
+fn check_and_restore_warn_of_data_that_exceeds_the_budget() {
+    let mut cluster = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
+    let described = "the memory budget is 128.00 MiB, from --memory-bytes, and allows a tree of 16";
+    cluster.wait_for_log(0, described);
+    run_away(&cluster.member(0).zk, "/job-", 100_000, SEQUENTIAL);
+    let folder = cluster.folder().display().to_string();
+    let data = cluster.data(0).display().to_string();
+    let run = |words: &[&str]| {
+        let output = otterkeeper(words);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    let check = |budget| {
+        run(&[
+            "serve",
+            "--check",
+            "--id=1",
+            "--data",
+            &data,
+            "--memory-bytes",
+            budget,
+        ])
+    };
+    let backup = format!("{folder}/backup");
+    run(&["backup", &backup, "--server", &cluster.member(0).http]);
+    assert!(check("128MiB").contains("not verified while the server runs"));
+    cluster.stop(0);
+
+    for (budget, is_exceeded) in [("128MiB", true), ("256MiB", false)] {
+        let config = format!("{folder}/{budget}.toml");
+        let settings = format!("id = 1\ndata = '{folder}/{budget}'\nmemory-bytes = '{budget}'");
+        std::fs::write(&config, settings).unwrap();
+        for said in [
+            check(budget),
+            run(&["restore", &backup, "--config", &config]),
+        ] {
+            let warns = said.contains("warning: the tree needs") && said.contains(described);
+            assert_eq!(said.contains("warning"), is_exceeded, "{said}");
+            assert_eq!(warns, is_exceeded, "{said}");
+        }
     }
 }

@@ -13,7 +13,7 @@ pub struct TakeOver {
     pub requested: bool,
     /// What prevented it at the last check.
     pub obstacles: Vec<String>,
-    /// What the mirror could not verify. This does not prevent the take-over.
+    /// What the mirror could not verify, or warns of. This does not prevent the take-over.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
     /// Whether the mirror has everything and is switching, which cannot be cancelled.

@@ -44,6 +44,7 @@ pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 #[allow(deprecated)]
 pub use crate::compat::Server;
+use otterkeeper_node::service::tree::Tree;
 
 use self::setting::Value;
 use crate::driver::budget;
@@ -187,6 +188,14 @@ impl Settings {
         node.derive_limits();
         Ok(setup)
     }
+}
+
+/// A warning if a tree exceeds the memory budget, whether or not the settings are complete.
+#[must_use]
+pub fn memory_warning(settings: &Settings, tree: &Tree) -> Option<String> {
+    let given = settings.given("memory-bytes");
+    let given = given.and_then(|it| parse_size::parse_size(it).ok());
+    budget::excess(given, tree.counted_bytes())
 }
 
 /// Parses a file. The parser's own error is not passed on, because it quotes the line, which may hold a secret.

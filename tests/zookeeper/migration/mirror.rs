@@ -103,6 +103,23 @@ fn both_ports_of_the_file_must_close_at_their_own_addresses() {
 }
 
 #[test]
+fn a_mirror_above_its_budget_warns_before_the_take_over() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    for number in 0..17 {
+        let path = format!("/{number}");
+        site.leader
+            .history()
+            .create_with(&path, &vec![0; 1_000_000]);
+    }
+    let mirror = site.mirror(&["--memory-bytes=128MiB"]);
+    says(&mirror, "warning: the tree needs 16.2");
+    let warning = "warning: the tree exceeds the 16.00 MiB that the memory budget allows";
+    says(&mirror, warning);
+    says(&site.take_over("60s"), warning);
+}
+
+#[test]
 fn a_port_counts_as_closed_only_after_it_was_seen_open_in_any_run() {
     let address = free_address();
     let site = Site::new(&format!(";{address}"));

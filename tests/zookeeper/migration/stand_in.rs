@@ -37,8 +37,12 @@ pub(super) struct History {
 impl History {
     /// Commits a znode.
     pub(super) fn create(&mut self, path: &str) {
-        // No data, no access control list, not ephemeral.
-        let create = [&text(path)[..], &[0; 9]].concat();
+        self.create_with(path, &[]);
+    }
+
+    pub(super) fn create_with(&mut self, path: &str, data: &[u8]) {
+        // No access control list, not ephemeral.
+        let create = [&text(path)[..], &buffer(data), &[0; 5]].concat();
         let transaction = self.transaction(1, &create);
         self.packets.push(packet(INFORM, 0, &transaction));
     }

@@ -1,6 +1,8 @@
 //! How a member divides its memory.
 // See docs/design-rules.md#memory-budget.
 
+use indicatif::HumanBytes;
+use otterkeeper_api::status::Memory;
 use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::internal::fit_buffers;
 use serde::{Deserialize, Serialize};
@@ -24,7 +26,7 @@ impl Budget {
     pub(crate) fn new(setting: Option<u64>) -> Self {
         Self {
             bytes: setting
-                .or_else(os::memory::available)
+                .or_else(|| Some(os::memory::available()?.bytes))
                 .filter(|bytes| *bytes > 0),
             is_enforced: setting.is_some(),
         }
@@ -48,6 +50,87 @@ impl Budget {
         if let Some(share) = self.enforced_share() {
             fit_buffers(config, share);
             *flight_bytes = (share / 4).min(*flight_bytes);
+        }
+    }
+}
+
+/// Says how large the budget for this value of `memory-bytes` is, and where it comes from.
+pub(crate) fn describe(setting: Option<u64>) -> String {
+    let found = match setting {
+        Some(0) => return "there is no memory budget, because --memory-bytes is 0".into(),
+        Some(bytes) => Some((bytes, "--memory-bytes".into())),
+        None => os::memory::available().map(|it| (it.bytes, it.source.to_string())),
+    };
+    match found.zip(Budget::new(setting).share()) {
+        Some(((bytes, source), share)) => format!(
+            "the memory budget is {}, from {source}, and allows a tree of {}",
+            HumanBytes(bytes),
+            HumanBytes(share)
+        ),
+        None => "there is no memory budget, because no limit was found: set --memory-bytes".into(),
+    }
+}
+
+/// The `memory-bytes` that the manual advises for a tree.
+fn advised_bytes(tree_bytes: u64) -> u64 {
+    (BASE_BYTES + 6 * tree_bytes).max(LEAST_BYTES)
+}
+
+/// A warning if data does not fit the budget of a server that has not started yet.
+pub(crate) fn excess(setting: Option<u64>, tree_bytes: u64) -> Option<String> {
+    let budget = Budget::new(setting);
+    // Whether a default budget is enforced depends on the cluster.
+    let effect = if budget.is_enforced {
+        "Writes that grow it will be refused"
+    } else {
+        "The server may refuse writes or run out of memory"
+    };
+    (tree_bytes >= budget.share()?).then(|| {
+        format!(
+            "the tree needs {}, but {}. {effect}: give every member {}MiB or more, and set \
+             --memory-bytes to that",
+            HumanBytes(tree_bytes),
+            describe(setting),
+            advised_bytes(tree_bytes).div_ceil(1 << 20)
+        )
+    })
+}
+
+/// A warning if a mirror's tree does not fit. It names no size that changes with each write,
+/// because `cluster take-over` prints every new wording.
+pub(crate) fn mirror_excess(memory: &Memory) -> Option<String> {
+    let limit = memory.tree_limit_bytes?;
+    let effect = if memory.enforced {
+        "writes that grow it will be refused"
+    } else {
+        "members may run out of memory"
+    };
+    (memory.tree_bytes >= limit).then(|| {
+        format!(
+            "the tree exceeds the {} that the memory budget allows, so {effect} after the \
+             take-over: first give every member more memory, and raise --memory-bytes",
+            HumanBytes(limit)
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advised_budget_starts_and_does_not_warn() {
+        let advice = "64 MiB plus six times the tree, and at least 128 MiB";
+        assert!(include_str!("../../../../docs/deploy.md").contains(advice));
+        assert_eq!(advised_bytes(1 << 20), 128 << 20);
+        assert_eq!(advised_bytes(100 << 20), (64 + 600) << 20);
+        for tree_bytes in (0..50).chain([1_000, 100_000]).map(|mib| mib << 20) {
+            let memory = Memory {
+                tree_bytes,
+                tree_limit_bytes: Budget::new(Some(advised_bytes(tree_bytes))).share(),
+                ..Memory::default()
+            };
+            assert!(!memory.is_nearly_full(), "{tree_bytes}");
         }
     }
 }

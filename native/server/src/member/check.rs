@@ -6,12 +6,14 @@ use std::{fs, io};
 
 use anyhow::{Context, bail};
 use nix::unistd::{AccessFlags, access};
+use otterkeeper_node::node::{Boot, Inheritance};
 
+use crate::driver::budget::{self, Budget};
 use crate::net::tls::Tls;
 use crate::os::address::{host_of, is_any};
 use crate::settings::Setup;
 use crate::storage::identity::Identity;
-use crate::storage::store::Store;
+use crate::storage::store::{self, Store};
 use crate::telemetry::certificate_expiry;
 
 /// Checks the files that a start would use, and returns the warnings that it would log about them. Secrets are read with
@@ -31,11 +33,9 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     }
     warnings.extend(certificate_expiry::warnings());
     let backups = server.backups.directory.as_deref();
+    let state = data(&server.data).and_then(|()| state(server));
     for (flag, outcome) in [
-        (
-            "--data",
-            Some(data(&server.data).and_then(|()| state(server))),
-        ),
+        ("--data", Some(state.map(|it| warnings.extend(it)))),
         ("--audit-log", server.audit_log.as_deref().map(log)),
         ("--backup-dir", backups.map(directory)),
     ] {
@@ -135,18 +135,42 @@ fn data(path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads the identity, and the log and the snapshot too unless a server is writing them.
-fn state(server: &Setup) -> anyhow::Result<()> {
-    let read = || match Identity::for_start(&server.data, server.node.id)? {
-        Some(identity)
-            if Identity::of_stopped(&server.data).is_ok()
-                && identity.record(&server.data)?.history().is_some() =>
-        {
-            Store::read(&server.data, &identity).map(drop)
+/// Reads the identity, and the log and the snapshot too unless a server is writing them. Returns a
+/// remark on the memory budget.
+fn state(server: &Setup) -> anyhow::Result<Option<String>> {
+    let read = || -> anyhow::Result<_> {
+        let Some(identity) = Identity::for_start(&server.data, server.node.id)? else {
+            return Ok(None);
+        };
+        if Identity::of_stopped(&server.data).is_err() {
+            // A second copy of the tree could get the running server killed.
+            let setting = server.memory_bytes.filter(|bytes| *bytes > 0);
+            return Ok(setting.map(|_| {
+                format!(
+                    "not verified while the server runs: {}; compare that with its metric \
+                     otterkeeper_tree_bytes",
+                    budget::describe(setting)
+                )
+            }));
         }
-        _ => Ok(()),
+        if identity.record(&server.data)?.history().is_none() {
+            return Ok(None);
+        }
+        Ok(excess(server, Store::read(&server.data, &identity)?))
     };
     read().with_context(|| server.data.display().to_string())
+}
+
+/// A warning if the stored tree exceeds the memory budget.
+fn excess(server: &Setup, boot: Boot) -> Option<String> {
+    Budget::new(server.memory_bytes).share()?;
+    match store::load(&server.data, boot, Inheritance::load) {
+        Ok(data) => budget::excess(server.memory_bytes, data.tree().counted_bytes())
+            .map(|warning| format!("warning: {warning}")),
+        Err(error) => Some(format!(
+            "not verified: whether the data fits the memory budget ({error:#})"
+        )),
+    }
 }
 
 fn log(file: &Path) -> anyhow::Result<()> {

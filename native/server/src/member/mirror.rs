@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 
 use super::start::{settings, unusable};
+use crate::driver::budget;
 use crate::migration::fence::{Declared, Fence};
 use crate::migration::follower::{Follower, say};
 use crate::net::tls::QuorumConnector;
@@ -58,6 +59,10 @@ impl Source {
             }
             tree.add_mark();
             let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
+            let tree_bytes = machine.tree().counted_bytes();
+            if let Some(warning) = budget::excess(server.memory_bytes, tree_bytes) {
+                say(&format!("warning: {warning}"))?;
+            }
             let data = new_cluster::of_zookeeper(machine.into_mirror(), last, stamp);
             new_cluster::write(&server.data, server.node.id, intent, data)?;
         }

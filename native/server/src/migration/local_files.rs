@@ -15,6 +15,7 @@ use super::directory::Server;
 use super::plan::{needs_consent, plan};
 use super::probe::Served;
 use super::tree::Tree;
+use crate::driver::budget;
 use crate::settings::{Predecessor, Setup};
 use crate::storage::{identity, new_cluster};
 
@@ -71,7 +72,7 @@ impl<'a> Directories<'a> {
                     survey
                         .notes
                         .extend(found.tree.oversized(server.node.request_bytes));
-                    self.prepare(found.tree, &mut survey)
+                    self.prepare(found.tree, server, &mut survey)
                 });
                 let damage = prepared.err().map(|error| format!("{error:#}"));
                 survey.report = Report::Data {
@@ -107,11 +108,13 @@ impl<'a> Directories<'a> {
         Ok(survey)
     }
 
-    fn prepare(self, mut tree: Tree, survey: &mut Survey) -> anyhow::Result<()> {
+    fn prepare(self, mut tree: Tree, server: &Setup, survey: &mut Survey) -> anyhow::Result<()> {
         let (znodes, zxid) = (tree.count() as u64, tree.zxid());
         let sessions = tree.keep_sessions();
         let kept = tree.sessions();
         let (machine, last, stamp) = tree.into_machine(identity::random()?)?;
+        let excess = budget::excess(server.memory_bytes, machine.tree().counted_bytes());
+        survey.notes.extend(excess);
         let config = machine.stored_at(path::CONFIG).and_then(|it| it.acl);
         survey.config_acl = Some(config.unwrap_or_default().to_vec());
         survey.has_hard_quotas = machine

@@ -1,13 +1,40 @@
 //! How much memory this process may use.
 
+use core::fmt;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) struct Limit {
+    pub(crate) bytes: u64,
+    pub(crate) source: Source,
+}
+
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) enum Source {
+    Machine,
+    /// A file of a control group.
+    Group(PathBuf),
+}
+
+impl fmt::Display for Source {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Machine => write!(out, "the machine's memory"),
+            Self::Group(file) => write!(out, "the limit in {}", file.display()),
+        }
+    }
+}
 
 /// The container's limit or the machine's memory, whichever is less.
-pub(crate) fn available() -> Option<u64> {
+pub(crate) fn available() -> Option<Limit> {
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let limit = cgroup_limit(&groups, Path::new("/sys/fs/cgroup"));
-    limit.into_iter().chain(physical()).min()
+    let machine = physical().map(|bytes| Limit {
+        bytes,
+        source: Source::Machine,
+    });
+    limit.into_iter().chain(machine).min_by_key(|it| it.bytes)
 }
 
 fn physical() -> Option<u64> {
@@ -17,24 +44,42 @@ fn physical() -> Option<u64> {
 }
 
 /// The lowest limit of this process's control group and of those above it.
-fn cgroup_limit(groups: &str, root: &Path) -> Option<u64> {
+fn cgroup_limit(groups: &str, root: &Path) -> Option<Limit> {
     let limit_of = |line: &str| {
         let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
-        let file = if controllers.is_empty() {
-            "memory.max"
+        // Each file, and what precedes the number on its line.
+        let files = if controllers.is_empty() {
+            // Above `memory.high`, the kernel throttles a process until it is useless.
+            [("memory.max", ""), ("memory.high", "")]
         } else if controllers.split(',').any(|it| it == "memory") {
-            "memory.limit_in_bytes"
+            // The second includes the groups that a container cannot see.
+            [
+                ("memory.limit_in_bytes", ""),
+                ("memory.stat", "hierarchical_memory_limit "),
+            ]
         } else {
             return None;
         };
-        let files = Path::new(group)
-            .ancestors()
-            .map(|it| root.join(controllers).join(it).join(file));
-        files
-            .filter_map(|it| fs::read_to_string(it).ok()?.trim().parse::<u64>().ok())
-            .min()
+        let folders = Path::new(group).ancestors();
+        let folders = folders.map(|it| root.join(controllers).join(it));
+        folders
+            .flat_map(|folder| files.map(|(name, key)| read_limit(folder.join(name), key)))
+            .flatten()
+            .min_by_key(|it| it.bytes)
     };
-    groups.lines().filter_map(limit_of).min()
+    groups
+        .lines()
+        .filter_map(limit_of)
+        .min_by_key(|it| it.bytes)
+}
+
+fn read_limit(file: PathBuf, key: &str) -> Option<Limit> {
+    let text = fs::read_to_string(&file).ok()?;
+    let number = text.lines().find_map(|line| line.strip_prefix(key))?;
+    Some(Limit {
+        bytes: number.trim().parse().ok()?,
+        source: Source::Group(file),
+    })
 }
 
 #[cfg(test)]
@@ -48,15 +93,28 @@ mod tests {
             ("pod/memory.max", "500\n"),
             ("pod/server/memory.max", "max\n"),
             ("memory/memory.limit_in_bytes", "700\n"),
+            ("unit/memory.max", "600\n"),
+            ("unit/memory.high", "400\n"),
+            ("memory/task/memory.limit_in_bytes", "9223372036854771712\n"),
+            (
+                "memory/task/memory.stat",
+                "cache 1\nhierarchical_memory_limit 300\nhierarchical_memsw_limit 2\n",
+            ),
         ] {
             let file = root.path().join(file);
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, limit).unwrap();
         }
-        let limit = |groups| cgroup_limit(groups, root.path());
+        let limit = |groups| cgroup_limit(groups, root.path()).map(|it| it.bytes);
         assert_eq!(limit("0::/pod/server\n"), Some(500));
         // With version 1, a container sees its own group at the root.
         assert_eq!(limit("5:cpu:/pod\n4:memory:/docker/abc\n0::/\n"), Some(700));
         assert_eq!(limit("0::/other\n"), None);
+        assert_eq!(limit("4:memory:/task\n"), Some(300));
+        let high = Limit {
+            bytes: 400,
+            source: Source::Group(root.path().join("unit/memory.high")),
+        };
+        assert_eq!(cgroup_limit("0::/unit\n", root.path()), Some(high));
     }
 }

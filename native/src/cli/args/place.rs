@@ -8,8 +8,9 @@ use clap::error::ErrorKind;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::lifecycle::{Intent, Uid};
 use otterkeeper_node::node::Inheritance;
+use otterkeeper_node::service::tree::Tree;
 use otterkeeper_server::os;
-use otterkeeper_server::settings::{Settings, Surroundings, ZooCfg};
+use otterkeeper_server::settings::{Settings, Surroundings, ZooCfg, memory_warning};
 use otterkeeper_server::storage::new_cluster;
 
 /// The files with a server's settings.
@@ -104,6 +105,16 @@ impl PlaceArgs {
     /// The server's limit, or the default if its settings are unusable.
     pub(crate) fn request_bytes(&self) -> u32 {
         self.settings().unwrap_or_default().0.request_bytes()
+    }
+
+    /// A warning if a tree exceeds the memory budget of the server that these settings describe.
+    pub(crate) fn memory_warning(&self, tree: &Tree) -> Option<String> {
+        // As for `serve`, the variable takes precedence over the files.
+        let variable = std::env::var("OTTERKEEPER_MEMORY_BYTES");
+        let flags = toml::Table::from_iter(variable.map(|it| ("memory-bytes".into(), it.into())));
+        let flags = Settings::try_from(flags).unwrap_or_default();
+        let settings = flags.clone().over_file(self.files.config.as_ref());
+        memory_warning(&settings.unwrap_or(flags), tree)
     }
 
     fn settings(&self) -> anyhow::Result<(Settings, ZooCfg)> {

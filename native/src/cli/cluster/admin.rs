@@ -47,8 +47,8 @@ enum Command {
     },
     /// List the sessions of the whole cluster.
     Sessions(operator::Operator),
-    /// Disconnect a session and stop renewing it. Its locks are released when its timeout has
-    /// passed.
+    /// Disconnect a session and stop renewing it. Its locks are released about 4/3 of its timeout
+    /// later.
     EndSession(sessions::End),
     /// Check that the cluster would keep accepting writes without a member. Exits with 1 if not.
     MayStop(may_stop::Args),

@@ -90,6 +90,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     for doubt in doubts {
         writeln!(out, "note: {doubt}")?;
     }
+    if let Some(warning) = args.place.memory_warning(machine.tree()) {
+        writeln!(io::stderr(), "warning: {warning}")?;
+    }
     if let Some(place) = place {
         let data = new_cluster::of_zookeeper(machine, last, stamp);
         let cluster = place.found(Intent::Import, data.with_sessions(kept))?;

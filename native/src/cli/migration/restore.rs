@@ -31,6 +31,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (meta, machine) = read::<Machine>(&args.file)?;
     let (znodes, sessions) = (machine.tree().count(), machine.session_count());
     let restored = summary(&meta, Counts { znodes, sessions });
+    let warning = args.place.memory_warning(machine.tree());
     let cluster = place.found(
         Intent::Restore,
         Inheritance::new(machine, meta.last, meta.stamp),
@@ -41,5 +42,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         "restored {restored} into {data}.\n{}",
         next_steps(cluster)
     )?;
+    if let Some(warning) = warning {
+        writeln!(io::stderr(), "warning: {warning}")?;
+    }
     Ok(ExitCode::SUCCESS)
 }

@@ -13,6 +13,7 @@ use crate::members::{Configuration, Member};
 use crate::node::{Boot, BootError, Node};
 use crate::raft::message::SnapshotMeta;
 use crate::service::machine::{ImportedSession, Machine};
+use crate::service::tree::Tree;
 use crate::wire;
 
 /// A state that a new cluster starts from.
@@ -36,6 +37,12 @@ impl Inheritance {
             sessions: Vec::new(),
             level: FEATURE_LEVEL,
         }
+    }
+
+    /// The znodes that the new cluster starts with.
+    #[must_use]
+    pub const fn tree(&self) -> &Tree {
+        self.state.tree()
     }
 
     /// Adds sessions of ZooKeeper, which their clients can resume in the new cluster.

@@ -28,10 +28,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "memory-bytes",
         placeholder: "BYTES",
         default: Preset::Off,
-        purpose: "Memory that this member may use, such as `2GiB`, or 0 for no limit. Writes that \
-                  grow the tree are refused once it needs about a quarter of that. If unset, the \
-                  container's limit or the machine's memory applies, but only causes warnings \
-                  in an upgraded, restored or imported cluster.",
+        purpose: "Memory that this member may use, such as `2GiB`: at least 128 MiB, or 0 for no \
+                  limit. Writes that grow the tree are refused once it needs about a quarter of \
+                  that. If unset, the container's limit or the machine's memory applies, but only \
+                  causes warnings in an upgraded, restored or imported cluster.",
         caution: "The lowest value among the voters limits the tree. A small budget also lowers \
                   --flight-bytes and --keep-bytes.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {

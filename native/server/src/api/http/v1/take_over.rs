@@ -8,20 +8,24 @@ use otterkeeper_node::lifecycle::{Input, Wish};
 use crate::api::http::input::Params;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
+use crate::driver::budget;
 
 /// `POST /api/v1/take-over` requests the take-over, and says how far it is.
 pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
     Params(TakeOverQuery { zookeeper_lost }): Params<TakeOverQuery>,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, async move |site, _| {
+    on_node(&site, async move |site, hub| {
         let wish = if zookeeper_lost {
             Wish::Forced
         } else {
             Wish::Requested
         };
         site.peers.tell(Input::Wish(wish));
-        reply(site.peers.take_over())
+        let mut report = reply(site.peers.take_over())?;
+        let memory = hub.with_view(|view| site.peers.memory(view));
+        report.caveats.extend(budget::mirror_excess(&memory));
+        Ok(report)
     })
     .await
 }
