@@ -33,7 +33,7 @@ use self::stop::{StopSignals, leave};
 use crate::api::cluster_report::warm_up;
 use crate::api::http::{self, Site};
 use crate::api::zookeeper::Monitor;
-use crate::driver::budget::Budget;
+use crate::driver::budget::{self, Budget};
 use crate::driver::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
 use crate::migration::follower::Follower;
@@ -130,6 +130,7 @@ async fn serve(
         zookeeper,
     } = ports;
     peers.listens_at(http.local_addr()?);
+    tracing::info!("{}", budget::describe(server.memory_bytes));
     peers.set_budget(Budget::new(server.memory_bytes));
     let site = Rc::new(Site {
         peers: peers.clone(),

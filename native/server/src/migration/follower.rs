@@ -17,6 +17,7 @@ use super::feed::{Feed, task_of};
 use super::fence::Fence;
 use super::observer::Mirror;
 use super::tree::Tree;
+use crate::api::memory;
 use crate::driver::budget;
 use crate::net::tls::QuorumConnector;
 use crate::peer::Peers;
@@ -254,7 +255,8 @@ impl Progress {
         let obstacles = feed.ask(|peers| peers.take_over().unwrap_or_default().obstacles)?;
         if obstacles != self.obstacles || is_due(self.told, PERIOD) {
             report(mirror, server, &obstacles)?;
-            let memory = feed.ask(|peers| peers.with_view(|view| peers.memory(view)))?;
+            let memory =
+                feed.ask(|peers| peers.with_view(|view| memory::usage(peers.budget(), view)))?;
             if let Some(warning) = memory.as_ref().and_then(budget::mirror_excess) {
                 say(&format!("warning: {warning}"))?;
             }

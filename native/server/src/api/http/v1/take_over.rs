@@ -8,6 +8,7 @@ use otterkeeper_node::lifecycle::{Input, Wish};
 use crate::api::http::input::Params;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
+use crate::api::memory;
 use crate::driver::budget;
 
 /// `POST /api/v1/take-over` requests the take-over, and says how far it is.
@@ -23,7 +24,7 @@ pub(in crate::api::http) async fn request(
         };
         site.peers.tell(Input::Wish(wish));
         let mut report = reply(site.peers.take_over())?;
-        let memory = hub.with_view(|view| site.peers.memory(view));
+        let memory = hub.with_view(|view| memory::usage(site.peers.budget(), view));
         report.caveats.extend(budget::mirror_excess(&memory));
         Ok(report)
     })
