@@ -62,6 +62,24 @@ export function links({ open, settled, home, browser }) {
     await page.close();
   });
 
+  // Every action writes the address of what is shown, and so does a frame that resizes the stage.
+  for (const isDeflated of [false, true]) {
+    test(`an action does not undo a navigation ${isDeflated ? "whose link is being inflated" : "before its hashchange"}`, async () => {
+      const plain = new URL(await good()).hash;
+      const hash = isDeflated ? plain.replace(/&i=([^&]*)/, (_, deeds) => `&z=${packed(Buffer.from(deeds, "base64url"))}`) : plain;
+      const page = await open(`${home()}#/challenge/crown`);
+      await page.getByTestId("challenge-hint").evaluate((button, [hash, isDeflated]) => {
+        location.hash = hash;
+        if (isDeflated) addEventListener("hashchange", () => button.click(), { once: true });
+        else button.click();
+      }, [hash, isDeflated]);
+      await page.getByTestId("challenge").waitFor({ state: "detached" });
+      await page.waitForSelector('[data-testid="node-2"][data-role="down"]');
+      assert.equal(new URL(page.url()).hash, hash);
+      await page.close();
+    });
+  }
+
   test("many interventions are deflated in the link, which says the same", async () => {
     const page = await open();
     const typed = Array.from({ length: 100 }, (_, place) => `client-1 create /app/member-${place} address-${place}`);

@@ -12,7 +12,7 @@ use wasm_bindgen::JsValue;
 
 use self::pack::{core_of, pack, unpack, value};
 use crate::browser::address::{self, LINK, fragment};
-use crate::browser::{export, js};
+use crate::browser::{export, history, js};
 use crate::live;
 use crate::model_handle::ModelHandle;
 
@@ -48,10 +48,8 @@ fn hand_out(handle: &ModelHandle, fragment: &str, copy: &js_sys::Function) {
         export::save(handle, Format::Trace);
         return show(handle, Notice::Filed);
     }
-    if let Ok(history) = window.history() {
-        // Replacing the address does not fire `hashchange`, so the run goes on.
-        let _ = history.replace_state_with_url(&JsValue::NULL, "", Some(&link));
-    }
+    // Replacing the address does not fire `hashchange`, so the run goes on.
+    let _ = history::write_now(fragment, false);
     let (handle, shown) = (handle.clone(), link.clone());
     let done = move |copied: JsValue| match copied.is_truthy() {
         true => show(&handle, Notice::Copied),
@@ -77,6 +75,7 @@ pub(crate) fn open_address(handle: &ModelHandle) {
     let unpacked = move |plain: Result<String, _>| {
         // The address can change while the browser unpacks it.
         if fragment() == place {
+            history::mark_opened();
             match plain {
                 Ok(plain) => open(&mut held.write(), &plain),
                 Err(error) => held.write().refuse(error),
@@ -85,6 +84,7 @@ pub(crate) fn open_address(handle: &ModelHandle) {
         }
     };
     if !unpack(&asked, unpacked) {
+        history::mark_opened();
         open(&mut handle.write(), &asked);
     }
     live::visit(handle, &asked);
