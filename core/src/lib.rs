@@ -1,10 +1,38 @@
 //! Otterkeeper's core: a coordination service on Raft as one deterministic state machine.
 //!
-//! It has no clock, sockets or files. Your program, the driver, supplies them:
+//! It has no clock, sockets or files. Your program, the driver, owns a `node::Node` and supplies them.
+//!
+//! # The driver's duties
+//!
+//! 1. Call `handle(now, inputs, &mut out)` whenever an input arrives, and no later than
+//!    `deadline()`. `now` never decreases. When a deadline is due, the same call includes the
+//!    completed writes and peer messages that have already arrived.
+//! 2. Carry out every output. Perform writes in numerical order: `Written(n)` means that all writes
+//!    up to `n` are durable. Never report or retry a failed write, but stop the process. Snapshot
+//!    parts keep their order too, in a queue of their own.
+//! 3. Never alter a message. Messages may be lost, repeated, delayed and reordered.
+//! 4. Keep the order of replies, events and hang-ups on each client connection.
+//! 5. After a crash, start with fresh entropy and a `Boot` that the written records allow: all
+//!    synced ones, then any prefix of the rest.
+//! 6. Before a new cluster's first election, give each node `FoundingLevel` with the highest level
+//!    that all founding members support: `FEATURE_LEVEL` if they run one version. Otherwise the
+//!    cluster starts at level 1, which lacks the session leases that keep locks exclusive.
+//!
+//! A driver may also report free disk space, its memory, damage and what peers say, and the node
+//! decides what follows.
+//!
+//! In return, a message leaves the node only after the state that it reports is durable. The same
+//! configuration, `Boot`, entropy and inputs give the same outputs and digests on every target.
+//!
+//! # A complete driver
+//!
+//! This one handles every output, and uses `store::MemoryStore` as its disk.
 //!
 //! ```
 #![cfg_attr(feature = "node", doc = include_str!("../examples/three_nodes.rs"))]
 //! ```
+//!
+//! # Crates and features
 //!
 //! **Raft alone, with another state machine, is not supported.** Its types are public and stay
 //! compatible, but snapshot transfer and safe lease reads are part of the node, and nothing tests
@@ -18,8 +46,6 @@
 //! | `otterkeeper-protocol` | | requests and replies, their bytes, a client without sockets, recipes |
 //! | `otterkeeper-node` | `node` | one member of a cluster: Raft and the service |
 //! | `otterkeeper-sim` | `sim` | whole clusters in virtual time, and the scripts that they play |
-//!
-//! The crate documentation of `otterkeeper-node` lists the five promises that the driver of a node must keep.
 
 #![no_std]
 #![allow(deprecated)]
@@ -365,6 +391,12 @@ pub mod node {
     };
     #[doc(hidden)]
     pub use otterkeeper_protocol::request::Hangup;
+}
+
+/// A disk in memory, for examples and for tests of a driver.
+#[cfg(feature = "node")]
+pub mod store {
+    pub use otterkeeper_node::store::{MemoryStore, StoreError};
 }
 
 /// Recorded runs.

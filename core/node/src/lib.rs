@@ -1,19 +1,8 @@
 //! One member of an Otterkeeper cluster: a coordination service on Raft as one deterministic state machine.
 //!
-//! The driver owns a [`node::Node`], and must keep five promises:
-//!
-//! 1. It calls `handle(now, inputs, &mut out)` whenever an input arrives, and no later than
-//!    `deadline()`. `now` never decreases. When a deadline is due, the same call includes the completed
-//!    writes and peer messages that have already arrived.
-//! 2. It carries out every output. Writes are performed in numerical order, and `Written(n)` means
-//!    that all writes up to `n` are durable. A failed write is never reported and never retried: the process stops.
-//! 3. Messages may be lost, repeated, delayed and reordered, but not altered.
-//! 4. On one client connection, replies, events and hang-ups keep their order.
-//! 5. After a crash, `Boot` is any state that the written records allow: all synced ones, then any
-//!    prefix of the rest.
-//!
-//! In return a message leaves the node only after the state it reports is durable, and the same configuration,
-//! boot image, entropy and inputs give the same outputs and digests on every target.
+//! A driver owns a [`node::Node`], and supplies its clock, network and disk. The documentation of
+//! `otterkeeper-core` opens with [the driver's duties](../otterkeeper_core/index.html#the-drivers-duties)
+//! and a complete example.
 //!
 //! The stable items of `otterkeeper-protocol` are re-exported under the same paths.
 
@@ -51,6 +40,9 @@ pub mod flow;
 
 // One member of a cluster, which joins Raft and the service.
 pub mod node;
+
+// A disk for it, in memory.
+pub mod store;
 
 // Which cluster a server belongs to, and what it may serve.
 #[doc(hidden)]

@@ -34,6 +34,8 @@ const ROOMS: &[(&str, &str)] = &[
     ("flow", "base config request raft::message service::tree wire::message"),
     // One member of a cluster, the only place where Raft and the service meet.
     ("node", "base config request members raft service wire flow"),
+    // A disk for it, in memory.
+    ("store", "base raft::message node"),
     // Which cluster a server belongs to. It sees its node through the view.
     ("lifecycle", "base config members raft::halt node"),
     // What only our own crates need.
@@ -44,7 +46,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("flight", "base node members raft::message raft::note wire::message"),
     ("flight::wire", "base flight wire"),
     // Whole clusters in virtual time. They see a node through step, read and view, and what goes over the wire.
-    ("sim", "base config request members raft::halt raft::message raft::note raft::view wire flow node client recipe trace internal"),
+    ("sim", "base config request members raft::halt raft::message raft::note raft::view wire flow node store client recipe trace internal"),
     ("sim::swarm::life", "base config request members service wire flow node lifecycle sim"),
     ("sim::swarm::scarcity", "base config request node lifecycle internal sim"),
     ("scenario", "base config request members raft::message raft::note raft::view service::command wire node client recipe trace sim"),
