@@ -32,10 +32,9 @@ pub use self::boot::sync_mark::reaches_mark;
 pub use self::boot::sync_mark::reaches_mark_with;
 pub use self::cause::{CloseCause, RefusalCause};
 pub use self::clients::{ConnView, Deferred};
-pub use self::facts::{Damage, DiskSpace, PeerReport};
 pub use self::io::{
-    Admin, Boot, BootError, DataNow, NodeInput, NodeOutput, Note, ReadNow, SavePart, SnapshotImage,
-    SnapshotStage,
+    Admin, Boot, BootError, Damage, DataNow, DiskSpace, NodeInput, NodeOutput, Note, PeerReport,
+    ReadNow, SavePart, SnapshotImage, SnapshotStage,
 };
 pub use self::leader::auto_join::Objection;
 pub use self::outage::Outage;

@@ -66,6 +66,15 @@ frozen! {
         | NodeInput::Client { request: NodeRequest::Write(_) | NodeRequest::Read(_), .. }) => {
             Notice::try_from(notice)?.into()
         }
+        // Random runs have these, so their traces would not replay without them.
+        later @ (NodeInput::SaveFailed(_)
+        | NodeInput::CallerGone { .. }
+        | NodeInput::DiskSpace(_)
+        | NodeInput::MemoryShare(_)
+        | NodeInput::Damage(_)
+        | NodeInput::PeerReports(_)) => {
+            Self::Peer { from: DRIVER, message: Message::envelope(input::enclose(later)) }
+        }
     }
     lacks _
 }

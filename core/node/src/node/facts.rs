@@ -1,4 +1,4 @@
-//! What a driver reports about its machine and its peers, and what the node concludes: whether
+//! What a node concludes from its driver's reports about the machine and the peers: whether
 //! clients may write, how large the tree may grow, and who should lead. Snapshots have their own
 //! policy, which gets its facts from here.
 // See docs/design-rules.md#facts.
@@ -12,8 +12,6 @@ mod tests;
 
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Serialize};
-
 use self::clocks::Clocks;
 pub use self::clocks::WrongClock;
 use self::disk::Shortage;
@@ -21,68 +19,10 @@ pub use self::fitness::{Handover, Unfit};
 pub use self::memory::TreeLimit;
 pub(super) use self::memory::client_bytes;
 use super::Node;
+use super::io::{Damage, DiskSpace, PeerReport};
 use super::replica::Replica;
 use crate::base::id::{Index, NodeId};
 use crate::raft::Effect;
-
-/// The space on the disk that holds a member's data, in bytes.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct DiskSpace {
-    /// What the file system has left.
-    pub free: u64,
-    /// Files that the log has finished with, and will overwrite.
-    pub reusable: u64,
-    /// What must stay free, in addition to the space for the next snapshot.
-    pub reserve: u64,
-    /// The file of the snapshot in force.
-    pub snapshot_file: u64,
-}
-
-/// What is wrong with a member's files. The default is nothing.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Damage {
-    /// The log or the snapshot is damaged, which only a new snapshot can repair.
-    pub data: bool,
-    /// Another file that a start needs is damaged.
-    pub metadata: bool,
-    /// The data directory is gone.
-    pub directory: bool,
-}
-
-/// What a peer last said about itself.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct PeerReport {
-    /// The peer.
-    pub id: NodeId,
-    /// The microseconds by which its clock is ahead of this member's; `None` unless it is connected.
-    pub clock_ahead: Option<i64>,
-    /// Its [`NodeInput::MemoryShare`](super::NodeInput::MemoryShare).
-    pub memory_share: Option<u64>,
-    /// Whether its disk is nearly full.
-    pub lacks_room: bool,
-    /// Whether its state does not match its digest.
-    pub is_corrupt: bool,
-    /// The index of this member's snapshot that it has rejected as corrupt.
-    pub rejected: Option<Index>,
-}
-
-impl PeerReport {
-    /// The report of a peer that has said nothing.
-    #[must_use]
-    pub const fn new(id: NodeId) -> Self {
-        Self {
-            id,
-            clock_ahead: None,
-            memory_share: None,
-            lacks_room: false,
-            is_corrupt: false,
-            rejected: None,
-        }
-    }
-}
 
 /// What a node has concluded from the facts, for its driver to show and to tell peers.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]

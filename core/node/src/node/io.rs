@@ -1,4 +1,6 @@
-//! The inputs and outputs of a node. What a driver must do with them is on the crate's first page.
+//! The inputs and outputs of a node. What a driver must do with them is on the first page of `otterkeeper-core`.
+
+mod facts;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -6,12 +8,12 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+pub use self::facts::{Damage, DiskSpace, PeerReport};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::members::Configuration;
 use crate::node::cause::{CloseCause, RefusalCause};
-use crate::node::facts::{Damage, DiskSpace, PeerReport};
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;

@@ -177,6 +177,16 @@ impl Enclosed {
     }
 }
 
+/// The contents of an input's envelope; empty if it needs none.
+pub(crate) fn enclose(input: NodeInput) -> Bytes {
+    match StoredInput::of(input) {
+        StoredInput::Peer(DRIVER, PeerMessage::Forward { commands, .. }) => {
+            commands.into_iter().next().unwrap_or_default()
+        }
+        _ => Bytes::new(),
+    }
+}
+
 /// The input in an envelope. One of a later release becomes a message that the node ignores.
 pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
     let contents = commands.into_iter().next().unwrap_or_default();

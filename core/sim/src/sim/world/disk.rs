@@ -2,9 +2,10 @@
 //! lanes, the log with group commit and the snapshot files. The disk knows records, not Raft.
 
 use alloc::collections::VecDeque;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::sync::Arc;
-use alloc::vec::Vec;
+
+use otterkeeper_node::store::SnapshotFiles;
 
 use crate::base::id::{Index, LogId, SaveId, Term, WriteId};
 use crate::base::rng::Rng;
@@ -54,16 +55,13 @@ pub(crate) struct Disk {
     syncing: Option<(WriteId, Time)>,
     saves: VecDeque<(SaveId, SavePart)>,
     saving: Option<(SaveId, Time)>,
-    /// The parts of the snapshot that is being saved.
-    unfinished: Option<SnapshotImage>,
     /// If set, a snapshot fails after this many parts, or at its last part if that comes first.
     pub(crate) sound_parts: Option<u32>,
     /// Whether the parts that come belong to a snapshot that has failed.
     is_discarding: bool,
     /// The last part that failed or was discarded, until that is reported.
     pub(crate) failed: Option<SaveId>,
-    /// Finished snapshot files, the latest last. A file goes when a later snapshot is in force.
-    files: VecDeque<Arc<SnapshotImage>>,
+    files: SnapshotFiles,
     /// The copy that `SimAction::CopyDisk` made.
     copy: Option<Image>,
 }
@@ -85,11 +83,10 @@ impl Disk {
             syncing: None,
             saves: VecDeque::new(),
             saving: None,
-            unfinished: None,
             sound_parts: None,
             is_discarding: false,
             failed: None,
-            files: VecDeque::new(),
+            files: SnapshotFiles::default(),
             copy: None,
         }
     }
@@ -108,7 +105,7 @@ impl Disk {
             log: CowVec::new(last.index.next().0),
             end: 0,
         };
-        disk.files.push_back(snapshot);
+        disk.files.finished.push(snapshot);
         disk
     }
 
@@ -189,10 +186,10 @@ impl Disk {
                 self.is_discarding =
                     self.is_discarding && part.number > 0 || self.sound_parts.is_some_and(fails);
                 if self.is_discarding {
-                    self.unfinished = None;
+                    self.files.unfinished = None;
                     self.failed = Some(id);
                 } else {
-                    self.keep(part)?;
+                    self.files.add(part).map_err(|why| why.to_string())?;
                     saved = Some(id);
                 }
             }
@@ -219,7 +216,7 @@ impl Disk {
         self.syncing = None;
         self.saving = None;
         self.saves.clear();
-        self.unfinished = None;
+        self.files.unfinished = None;
         Ok(lost)
     }
 
@@ -241,7 +238,7 @@ impl Disk {
             return false;
         };
         self.synced = copy.clone();
-        self.files = self.synced.snapshot.iter().cloned().collect();
+        self.files.finished = self.synced.snapshot.iter().cloned().collect();
         true
     }
 
@@ -389,8 +386,7 @@ impl Disk {
     /// Removes the files before a snapshot that came into force.
     fn sweep(&mut self, records: &Records) {
         if let Some(meta) = &records.snapshot {
-            self.files
-                .retain(|file| meta.last.index <= file.meta.last.index);
+            self.files.remove_before(meta.last.index);
         }
     }
 
@@ -423,28 +419,6 @@ impl Disk {
         let latency = Span(rng.between(self.profile.min.0, self.profile.max.0));
         self.saving = Some((*last, now + latency));
     }
-
-    fn keep(&mut self, part: SavePart) -> Result<(), String> {
-        if part.number == 0 {
-            self.unfinished = Some(SnapshotImage {
-                meta: part.meta.clone(),
-                parts: Vec::new(),
-            });
-        }
-        let fits = |image: &SnapshotImage| {
-            image.meta == part.meta && image.parts.len() == part.number as usize
-        };
-        let Some(mut image) = self.unfinished.take().filter(fits) else {
-            return Err("a part of a snapshot was saved out of order".into());
-        };
-        image.parts.push(part.bytes);
-        if part.last {
-            self.files.push_back(Arc::new(image));
-        } else {
-            self.unfinished = Some(image);
-        }
-        Ok(())
-    }
 }
 
 impl Image {
@@ -453,7 +427,7 @@ impl Image {
         &mut self,
         records: &Records,
         mut keep: u32,
-        files: &VecDeque<Arc<SnapshotImage>>,
+        files: &SnapshotFiles,
     ) -> Result<(), String> {
         self.end += 1;
         let mut next = || {
@@ -472,10 +446,7 @@ impl Image {
                 return Ok(());
             }
             if let Some(meta) = &records.snapshot {
-                let Some(file) = files.iter().rev().find(|file| file.meta == *meta) else {
-                    return Err("a snapshot was put in force before it was saved".into());
-                };
-                self.snapshot = Some(Arc::clone(file));
+                self.snapshot = Some(files.find(meta).map_err(|why| why.to_string())?);
             }
             if let Some(from) = records.keep_log_from {
                 self.log.drop_before(from.0);
@@ -538,6 +509,8 @@ pub(crate) fn entry_hash(entry: &Entry) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use alloc::vec::Vec;
+
     use bytes::Bytes;
 
     use super::*;

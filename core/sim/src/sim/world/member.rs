@@ -1,5 +1,5 @@
 //! A member: the node, its disk, its clock and its client connections. This is the simulator's driver, which
-//! keeps the five promises of `otterkeeper-node` as the server's driver does.
+//! fulfils the duties listed in `otterkeeper-core` as the server's driver does.
 
 use alloc::boxed::Box;
 use alloc::format;
