@@ -3,6 +3,7 @@
 // See docs/design-rules.md#flow-control.
 
 mod link_queue;
+mod pipelines;
 mod send_buffer;
 mod turns;
 mod window;
@@ -11,6 +12,7 @@ mod write_line;
 use alloc::vec::Vec;
 
 pub use self::link_queue::{LinkQueue, is_bulk};
+pub use self::pipelines::Pipelines;
 pub use self::send_buffer::SendBuffer;
 pub use self::turns::Turns;
 pub(crate) use self::window::read_bytes;

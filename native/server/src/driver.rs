@@ -16,7 +16,6 @@ mod flow;
 mod handle;
 mod limits;
 pub(crate) mod memory;
-mod pipelines;
 pub(crate) mod samples;
 mod traits;
 
@@ -48,7 +47,6 @@ pub use crate::os::clock::Clock;
 pub use crate::compat::{Hub, Network, Scout, Signals};
 
 pub(crate) use self::handle::Reading;
-pub(crate) use self::pipelines::Pipeline;
 pub(crate) use self::traits::Encoder;
 
 use self::builder::Builder;

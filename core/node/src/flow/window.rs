@@ -2,8 +2,10 @@
 //! requests, which slows that client and no other.
 
 use alloc::collections::VecDeque;
+use alloc::rc::Rc;
 
 use super::Limits;
+use super::pipelines::{Pipeline, Pipelines};
 use crate::request::{Read, ReadKind, Request};
 use crate::service::tree::Tree;
 
@@ -15,6 +17,7 @@ pub const NAME_BYTES: usize = 64;
 /// The requests of one connection, and their replies.
 pub struct Window {
     limits: Limits,
+    pipeline: Pipeline,
     asked: u64,
     answered: u64,
     /// The number and the bytes of each large request without a reply.
@@ -27,11 +30,12 @@ pub struct Window {
 }
 
 impl Window {
-    /// The window of a new connection.
+    /// The window of a new connection to the member that has these pipelines.
     #[must_use]
-    pub const fn new(limits: Limits) -> Self {
+    pub fn new(limits: Limits, pipelines: &Rc<Pipelines>) -> Self {
         Self {
             limits,
+            pipeline: pipelines.open(),
             asked: 0,
             answered: 0,
             large: VecDeque::new(),
@@ -105,6 +109,12 @@ impl Window {
             || self.limits.backlog <= unsent
     }
 
+    /// Whether the next request fits both this window and the connection's share of the member.
+    #[must_use]
+    pub fn admits(&self, unsent: usize) -> bool {
+        self.pipeline.admits(self.unanswered()) && !self.is_full(unsent)
+    }
+
     /// Whether the client is so far behind that it loses its connection. One reply does not count, so that every znode can
     /// be read at every member.
     #[must_use]
@@ -150,6 +160,10 @@ fn children(path: &str, tree: &Tree) -> usize {
 mod tests {
     use super::*;
 
+    fn empty() -> Window {
+        Window::new(Limits::default(), &Rc::default())
+    }
+
     /// Asks until the window is full, and returns how many requests it took.
     fn fill(window: &mut Window, length: usize, reply_bytes: Option<usize>) -> u64 {
         let before = window.asked();
@@ -161,12 +175,9 @@ mod tests {
 
     #[test]
     fn small_requests_are_limited_by_count_and_large_ones_by_bytes() {
-        assert_eq!(
-            fill(&mut Window::new(Limits::default()), 100, Some(100)),
-            1_000
-        );
-        assert_eq!(fill(&mut Window::new(Limits::default()), 900_000, None), 5);
-        let mut window = Window::new(Limits::default());
+        assert_eq!(fill(&mut empty(), 100, Some(100)), 1_000);
+        assert_eq!(fill(&mut empty(), 900_000, None), 5);
+        let mut window = empty();
         assert_eq!(fill(&mut window, 20, Some(1 << 20)), 4);
         window.answer(0);
         assert_eq!(fill(&mut window, 20, Some(1 << 20)), 1);
@@ -174,7 +185,7 @@ mod tests {
 
     #[test]
     fn reads_count_as_large_until_a_large_write_before_them_is_answered() {
-        let mut window = Window::new(Limits::default());
+        let mut window = empty();
         window.ask(1 << 20, None);
         assert_eq!(fill(&mut window, 20, Some(0)), 3);
         window.answer(0);
@@ -183,7 +194,7 @@ mod tests {
 
     #[test]
     fn only_output_beside_the_longest_reply_overruns_a_client() {
-        let mut window = Window::new(Limits::default());
+        let mut window = empty();
         window.answer(90 << 20);
         assert!(!window.is_overrun(100 << 20) && window.is_overrun(160 << 20));
         window.drained();

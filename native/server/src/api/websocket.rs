@@ -41,7 +41,7 @@ use self::decoded::Decoded;
 pub(crate) use self::options::Options;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
 use super::refusal_cause::TOO_MANY_CLIENTS;
-use crate::driver::{NodeHandle, Pipeline};
+use crate::driver::NodeHandle;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::security::Security;
 use crate::security::access_table::Access;
@@ -93,7 +93,7 @@ pub(crate) async fn serve_known(
         });
         return part(&mut socket, close_code::AGAIN, why.into()).await;
     }
-    let out = Rc::new(RefCell::new(Outbox::new(hub.flow())));
+    let out = Rc::new(RefCell::new(Outbox::new(hub.open_window())));
     if options.causes {
         // A node with an outage hangs up before the first frame can choose the encoding.
         out.borrow_mut().encoding = Encoding::Binary;
@@ -117,7 +117,6 @@ pub(crate) async fn serve_known(
         hub.identify(id, identity);
     }
     let mut client = Client {
-        pipeline: hub.open_pipeline(),
         hub,
         security,
         options,
@@ -197,7 +196,6 @@ struct Client {
     undecoded: Option<Message>,
     out: Rc<RefCell<Outbox>>,
     wake: Rc<Notify>,
-    pipeline: Pipeline,
     held: Option<Box<Held>>,
     /// Whether a frame has decided the encoding.
     chosen: bool,
@@ -333,7 +331,7 @@ impl Client {
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
         let waits = out.connecting || self.held.is_some() || self.undecoded.is_some();
-        self.pipeline.admits(out.window.unanswered()) && !waits && !out.window.is_full(out.bytes)
+        out.window.admits(out.bytes) && !waits
     }
 
     /// Handles a frame and those that have arrived after it.

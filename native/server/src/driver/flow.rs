@@ -6,13 +6,12 @@ use std::rc::Rc;
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
-use otterkeeper_node::flow::{self, Limits, Room, Turn};
+use otterkeeper_node::flow::{self, Limits, Room, Turn, Window};
 use otterkeeper_node::node::NodeInput;
 use otterkeeper_node::request::{NodeRequest, Request};
 
 use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};
-use super::pipelines::Pipeline;
 use crate::net::socket::Socket;
 use crate::net::throttle::Turns;
 
@@ -67,9 +66,9 @@ impl NodeHandle {
         &self.0.turns
     }
 
-    /// A new connection's claim on the member's budget of unanswered requests.
-    pub(crate) fn open_pipeline(&self) -> Pipeline {
-        self.0.pipelines.open()
+    /// The window of a new connection.
+    pub(crate) fn open_window(&self) -> Window {
+        Window::new(self.flow(), &self.0.pipelines)
     }
 
     /// Counts a client as alive although none of its requests was passed on.

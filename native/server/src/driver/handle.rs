@@ -10,7 +10,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::flow::{Limits, Turn, WriteLine};
+use otterkeeper_node::flow::{Limits, Pipelines, Turn, WriteLine};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
@@ -25,7 +25,6 @@ use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::limits::{Addresses, ClientLimits, Place};
-use super::pipelines::Pipelines;
 use super::traits::{ClientSink, PeerProbe};
 use crate::net::throttle::Turns;
 use crate::os::clock::Clock;

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use axum::extract::ws::Message;
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::flow::{Limits, Window};
+use otterkeeper_node::flow::Window;
 use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchCursor, WatchEvent};
 use otterkeeper_node::wire::client::{ServerFrame, encode_server};
@@ -47,13 +47,13 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub(super) fn new(limits: Limits) -> Self {
+    pub(super) fn new(window: Window) -> Self {
         Self {
             too_long: String::new(),
             encoding: Encoding::Json,
             frames: Vec::new(),
             bytes: 0,
-            window: Window::new(limits),
+            window,
             has_waited: false,
             connecting: false,
             session_ms: None,

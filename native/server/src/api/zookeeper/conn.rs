@@ -34,7 +34,6 @@ use self::outbox::{Phase, Sink};
 use super::decode::{self, op};
 use super::encode::{self, Tag};
 use super::{Server, four_letter_words};
-use crate::driver::Pipeline;
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 use crate::net::stream::Stream;
@@ -94,10 +93,9 @@ pub(super) async fn run(
 ) {
     let _served = server.hub.serving();
     let login = server.hub.limits().login;
-    let out = Rc::new(RefCell::new(Outbox::new(server.hub.flow())));
+    let out = Rc::new(RefCell::new(Outbox::new(server.hub.open_window())));
     Socket(stream.as_raw_fd()).buffer_little(0);
     let mut conn = Connection {
-        pipeline: server.hub.open_pipeline(),
         server,
         security,
         stream,
@@ -148,7 +146,6 @@ struct Connection {
     /// Bytes that were read and not yet passed on: part of a frame, or frames that must wait.
     rest: BytesMut,
     out: Rc<RefCell<Outbox>>,
-    pipeline: Pipeline,
     stage: Stage,
     sasl: Sasl,
     /// Ends a handshake that takes too long, and a closing connection whose client takes no more bytes.
@@ -278,7 +275,7 @@ impl Connection {
 
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
-        let has_room = self.pipeline.admits(out.window.unanswered()) && !out.is_full();
+        let has_room = out.window.admits(out.buffer.unsent().len());
         match self.stage {
             Stage::Fresh => true,
             Stage::Open(_) => out.phase == Phase::Open && has_room && !self.is_waiting(),

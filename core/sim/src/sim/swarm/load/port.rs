@@ -1,11 +1,14 @@
 //! The client connections of one member. They drive the windows, turns and buffers of `flow` as the server's do.
 
 use alloc::collections::{BTreeMap, VecDeque};
+use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
+use core::time::Duration;
 
 use bytes::Bytes;
+use otterkeeper_node::flow::Pipelines;
 
 use super::client::Client;
 use super::{TICK, WORK_PER_TICK};
@@ -24,6 +27,7 @@ pub(super) struct Port {
     conns: BTreeMap<ConnId, Conn>,
     turns: Turns<ConnId, ConnId>,
     line: WriteLine,
+    pipelines: Rc<Pipelines>,
     /// The inputs of the next step, the bytes of the writes among them, and the connections that have shown life.
     inputs: Vec<NodeInput>,
     write_bytes: u64,
@@ -37,6 +41,8 @@ struct Conn {
     buffer: SendBuffer,
     turn: Turn,
     waits_for_turn: bool,
+    /// For each request without a reply: when it was passed on, if it is a write.
+    asked_at: VecDeque<Option<Time>>,
     /// Outputs that are not in the buffer yet, each with the time from which it can be.
     outputs: VecDeque<(Time, NodeOutput)>,
 }
@@ -48,6 +54,7 @@ impl Port {
             conns: BTreeMap::new(),
             turns: limits.turns(),
             line: WriteLine::new(limits),
+            pipelines: Rc::default(),
             inputs: Vec::new(),
             write_bytes: 0,
             touched: Vec::new(),
@@ -57,10 +64,11 @@ impl Port {
 
     pub(super) fn open(&mut self, conn: ConnId) {
         let opened = Conn {
-            window: Window::new(self.limits),
+            window: Window::new(self.limits, &self.pipelines),
             buffer: SendBuffer::default(),
             turn: Turn::Outside,
             waits_for_turn: false,
+            asked_at: VecDeque::new(),
             outputs: VecDeque::new(),
         };
         self.conns.insert(conn, opened);
@@ -126,7 +134,7 @@ impl Port {
             let is_connecting = !client.has_session() && 0 < conn.window.asked();
             if is_connecting
                 || conn.waits_for_turn
-                || conn.window.is_full(conn.buffer.unsent().len())
+                || !conn.window.admits(conn.buffer.unsent().len())
             {
                 break;
             }
@@ -144,6 +152,7 @@ impl Port {
                 break;
             }
             conn.window.ask(length, reply_bytes);
+            conn.asked_at.push_back(written.map(|_| now));
             self.write_bytes += written.unwrap_or(0) as u64;
             work += length;
             let (conn, tag) = (id, 0);
@@ -158,7 +167,7 @@ impl Port {
         let Some(conn) = self.conns.get_mut(&id) else {
             return 0;
         };
-        conn.encode(now, client);
+        conn.encode(now, client, &self.pipelines);
         let unsent = conn.buffer.unsent().len();
         let is_leased = view.session_lease(id).is_none_or(|until| now < until);
         let length = unsent.min(client.room());
@@ -231,19 +240,24 @@ impl Port {
         };
         if let Some(conn) = self.conns.get_mut(&id) {
             conn.outputs.push_back((due, output));
-            conn.encode(now, &mut clients[id.0 as usize]);
+            conn.encode(now, &mut clients[id.0 as usize], &self.pipelines);
         }
         work
     }
 }
 
 impl Conn {
-    fn encode(&mut self, now: Time, client: &mut Client) {
+    fn encode(&mut self, now: Time, client: &mut Client, pipelines: &Pipelines) {
         while let Some((_, output)) = self.outputs.pop_front_if(|(due, _)| *due <= now) {
             let length = match output {
                 NodeOutput::Reply { reply, .. } => {
                     let length = HEADER + reply.result.as_ref().map_or(0, |it| sizes_of(it).0);
                     self.window.answer(length);
+                    if let Some(Some(since)) = self.asked_at.pop_front()
+                        && reply.result.is_ok()
+                    {
+                        pipelines.record_write(Duration::from_micros(now.since(since).0));
+                    }
                     client.answered(&reply.result);
                     length
                 }

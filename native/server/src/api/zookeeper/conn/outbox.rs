@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::flow::{Limits, SendBuffer, Window};
+use otterkeeper_node::flow::{SendBuffer, Window};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{CloseReason, DataNow};
 use otterkeeper_node::request::{Reply, Response, WatchEvent};
@@ -64,13 +64,13 @@ pub(super) enum Phase {
 }
 
 impl Outbox {
-    pub(super) fn new(limits: Limits) -> Self {
+    pub(super) fn new(window: Window) -> Self {
         Self {
             buffer: SendBuffer::default(),
             phase: Phase::Handshake,
             dialect: Dialect::default(),
             closed: None,
-            window: Window::new(limits),
+            window,
             sent: 0,
             zxid: Index(0),
             hides_zxids: false,
@@ -84,11 +84,6 @@ impl Outbox {
         }
     }
 
-    /// Whether the client has fallen too far behind for more of its requests to be read.
-    pub(super) fn is_full(&self) -> bool {
-        self.window.is_full(self.buffer.unsent().len())
-    }
-
     /// The connection as the words `stat` and `cons` list it.
     pub(in crate::api::zookeeper) fn shown(
         &self,
@@ -99,7 +94,7 @@ impl Outbox {
             queued: self.window.unanswered(),
             received: self.window.asked() - self.forgotten.0,
             sent: self.sent - self.forgotten.1,
-            paused: self.is_full(),
+            paused: self.window.is_full(self.buffer.unsent().len()),
             session: self.session.0,
             timeout_ms: self.session.1,
             established_ms: ms_since_1970(self.established),

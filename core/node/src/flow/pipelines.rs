@@ -3,9 +3,9 @@
 //! Once the log is busy, admitting more requests only makes each step longer, and every other
 //! client waits for those steps. The excess is better left in the sockets.
 
+use alloc::rc::Rc;
 use core::cell::Cell;
 use core::time::Duration;
-use std::rc::Rc;
 
 /// Any connection may have this many unanswered requests.
 const MIN_DEPTH: u64 = 32;
@@ -16,7 +16,7 @@ const REQUESTS_PER_MS: u64 = 500;
 
 /// The budget of one member.
 #[derive(Default)]
-pub(super) struct Pipelines {
+pub struct Pipelines {
     /// The number of connections that have reached [`MIN_DEPTH`].
     deep: Cell<u64>,
     /// The minimum, because an average includes queueing and would grow with the budget.
@@ -32,13 +32,13 @@ impl Pipelines {
     }
 
     /// Records how long a successful write took.
-    pub(super) fn record_write(&self, latency: Duration) {
+    pub fn record_write(&self, latency: Duration) {
         let fastest = self.fastest_write.get().unwrap_or(latency);
         self.fastest_write.set(Some(fastest.min(latency)));
     }
 
     /// Starts over, because a new leader or new members may be farther away.
-    pub(super) fn forget_latency(&self) {
+    pub fn forget_latency(&self) {
         self.fastest_write.set(None);
     }
 
@@ -49,7 +49,7 @@ impl Pipelines {
 }
 
 /// One connection's claim on the budget.
-pub(crate) struct Pipeline {
+pub(super) struct Pipeline {
     all: Rc<Pipelines>,
     is_deep: Cell<bool>,
 }
@@ -57,7 +57,7 @@ pub(crate) struct Pipeline {
 impl Pipeline {
     /// Records the connection's depth, and returns whether it may submit another request. If not,
     /// it still has replies coming, and should ask again after those.
-    pub(crate) fn admits(&self, unanswered: u64) -> bool {
+    pub(super) fn admits(&self, unanswered: u64) -> bool {
         let is_deep = unanswered >= MIN_DEPTH;
         self.set_deep(is_deep);
         !is_deep || unanswered * self.all.deep.get() < self.all.budget()
@@ -77,6 +77,8 @@ impl Drop for Pipeline {
 
 #[cfg(test)]
 mod tests {
+    use alloc::vec::Vec;
+
     use super::*;
 
     fn fill(pipeline: &Pipeline) -> u64 {
