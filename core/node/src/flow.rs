@@ -3,6 +3,7 @@
 // See docs/design-rules.md#flow-control.
 
 mod link_queue;
+mod long_requests;
 mod pipelines;
 mod send_buffer;
 mod turns;
@@ -12,6 +13,7 @@ mod write_line;
 use alloc::vec::Vec;
 
 pub use self::link_queue::{LinkQueue, is_bulk};
+pub use self::long_requests::LongRequests;
 pub use self::pipelines::Pipelines;
 pub use self::send_buffer::SendBuffer;
 pub use self::turns::Turns;
@@ -19,7 +21,7 @@ pub(crate) use self::window::read_bytes;
 pub use self::window::{NAME_BYTES, Window, reply_bytes};
 pub use self::write_line::{Room, Turn, WriteLine};
 use crate::base::id::NodeId;
-use crate::config::{Flaw, MAX_REQUEST_BYTES, NodeConfig};
+use crate::config::{Flaw, MAX_REQUEST_BYTES, NodeConfig, SHORT_REQUEST_BYTES};
 
 /// Limit on a message between members. Beside the largest znode, a snapshot part has two paths as cursors.
 pub const MAX_MESSAGE_BYTES: usize = 2 * MAX_REQUEST_BYTES as usize;
@@ -34,6 +36,8 @@ pub struct Limits {
     pub step: usize,
     /// Requests and replies count as large from this size on. The limit on their number covers smaller ones.
     pub large: usize,
+    /// The longest request of which the peers get no warning.
+    pub short: usize,
     /// Requests of one connection without a reply, and their expected replies.
     pub unanswered: usize,
     /// Output that a client has not taken, from which its requests wait.
@@ -58,6 +62,7 @@ impl Limits {
         Self {
             step: append,
             large: append / 256,
+            short: SHORT_REQUEST_BYTES as usize,
             // Both together stay below `unsent`, so that asking for much gets no client cut off.
             unanswered: (inflight / 2).min(unsent / 2).max(1),
             backlog: append.min(unsent / 4).max(1),

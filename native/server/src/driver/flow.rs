@@ -4,10 +4,8 @@
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::ConnId;
-use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::base::time::Time;
 use otterkeeper_node::flow::{self, Limits, Room, Turn, Window};
-use otterkeeper_node::node::NodeInput;
 use otterkeeper_node::request::{NodeRequest, Request};
 
 use super::delivery::too_long;
@@ -17,8 +15,6 @@ use crate::net::throttle::Turns;
 
 /// More bytes than a command usually has beside the request of a client.
 const BESIDE_REQUEST: usize = 256;
-/// Time between two warnings of very long requests. Each lasts several times as long.
-const WARN_EVERY: Span = Span::from_ms(1_000);
 
 impl NodeHandle {
     /// The limits of this server's windows and queues.
@@ -26,16 +22,11 @@ impl NodeHandle {
         self.0.flow.get()
     }
 
-    /// Takes the bytes that have come of a request, before it is passed on. Copying a very long one stalls this member, so
-    /// its peers are warned while it arrives.
+    /// Reports the bytes that have arrived of a request, before it is passed on.
     pub(crate) fn receiving(&self, bytes: usize) {
-        if bytes <= SHORT_REQUEST_BYTES as usize {
-            return;
-        }
-        let now = self.now();
-        if self.0.next_warning.get() <= now {
-            self.0.next_warning.set(now + WARN_EVERY);
-            self.notify(NodeInput::LongRequest);
+        let mut requests = self.0.long_requests.borrow_mut();
+        if let Some(warning) = requests.receiving(bytes, &self.flow(), || self.now()) {
+            self.notify(warning);
         }
     }
 

@@ -10,7 +10,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::flow::{Limits, Pipelines, Turn, WriteLine};
+use otterkeeper_node::flow::{Limits, LongRequests, Pipelines, Turn, WriteLine};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
@@ -89,8 +89,7 @@ pub(super) struct Shared {
     /// What one client may take.
     limits: Cell<ClientLimits>,
     pub(super) flow: Cell<Limits>,
-    /// When the peers may be warned of a very long request again.
-    pub(super) next_warning: Cell<Time>,
+    pub(super) long_requests: RefCell<LongRequests>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
     pub(super) pipelines: Rc<Pipelines>,
@@ -239,7 +238,7 @@ impl NodeHandle {
             pipelines: Rc::default(),
             changes: RefCell::default(),
             served: Cell::new(0),
-            next_warning: Cell::new(Time(0)),
+            long_requests: RefCell::default(),
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
         }))

@@ -120,7 +120,8 @@ impl Load {
             sim.plant(flaw);
         }
         let unsent = scaled(rng.between(12, 20) << 20);
-        let limits = Limits::new(&sim.settings().node, unsent).with_flaw(flaw);
+        let mut limits = Limits::new(&sim.settings().node, unsent).with_flaw(flaw);
+        limits.short /= SCALE;
         let bandwidth = per_tick(rng.between(60, 1_000) * 1_000_000);
         let host = |id| Host {
             id,

@@ -8,7 +8,7 @@ use core::mem;
 use core::time::Duration;
 
 use bytes::Bytes;
-use otterkeeper_node::flow::Pipelines;
+use otterkeeper_node::flow::{LongRequests, Pipelines};
 
 use super::client::Client;
 use super::{TICK, WORK_PER_TICK};
@@ -28,6 +28,7 @@ pub(super) struct Port {
     turns: Turns<ConnId, ConnId>,
     line: WriteLine,
     pipelines: Rc<Pipelines>,
+    long_requests: LongRequests,
     /// The inputs of the next step, the bytes of the writes among them, and the connections that have shown life.
     inputs: Vec<NodeInput>,
     write_bytes: u64,
@@ -55,6 +56,7 @@ impl Port {
             turns: limits.turns(),
             line: WriteLine::new(limits),
             pipelines: Rc::default(),
+            long_requests: LongRequests::default(),
             inputs: Vec::new(),
             write_bytes: 0,
             touched: Vec::new(),
@@ -141,6 +143,11 @@ impl Port {
             let reply_bytes = flow::reply_bytes(request, view.machine().tree(), &self.limits);
             let written = write_bytes(request);
             let length = written.unwrap_or(HEADER);
+            if let Some(warning) = self.long_requests.receiving(length, &self.limits, || now) {
+                // The node sends its warning in a step before the one that has the request.
+                self.inputs.push(warning);
+                break;
+            }
             let weight = length.max(reply_bytes.unwrap_or(0));
             if conn.turn == Turn::Outside && self.limits.large <= weight {
                 conn.waits_for_turn = !self.turns.take(weight, id, || id);
