@@ -4,6 +4,7 @@
 
 mod link_queue;
 mod long_requests;
+mod pause;
 mod pipelines;
 mod send_buffer;
 mod turns;
@@ -14,6 +15,7 @@ use alloc::vec::Vec;
 
 pub use self::link_queue::{LinkQueue, is_bulk};
 pub use self::long_requests::LongRequests;
+pub use self::pause::{Liveness, Paused};
 pub use self::pipelines::Pipelines;
 pub use self::send_buffer::SendBuffer;
 pub use self::turns::Turns;
@@ -46,6 +48,8 @@ pub struct Limits {
     pub unsent: usize,
     /// Output that a client has taken, and that may stay in its buffer.
     pub stale: usize,
+    /// What a socket is sure to buffer in each direction.
+    pub socket: usize,
     /// Heartbeats, votes and signals that wait for one peer.
     pub control_queue: usize,
     /// Entries, forwarded commands and snapshot parts that wait for one peer.
@@ -68,6 +72,7 @@ impl Limits {
             backlog: append.min(unsent / 4).max(1),
             unsent,
             stale: append / 16,
+            socket: append / 16,
             control_queue: append,
             // Several windows, so that only the queue of a peer that takes nothing fills up.
             bulk_queue: inflight.saturating_mul(4),

@@ -16,6 +16,7 @@ mod flow;
 mod handle;
 mod limits;
 pub(crate) mod memory;
+mod pause;
 pub(crate) mod samples;
 mod traits;
 
@@ -47,6 +48,7 @@ pub use crate::os::clock::Clock;
 pub use crate::compat::{Hub, Network, Scout, Signals};
 
 pub(crate) use self::handle::Reading;
+pub(crate) use self::pause::PauseTimer;
 pub(crate) use self::traits::Encoder;
 
 use self::builder::Builder;

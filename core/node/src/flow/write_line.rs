@@ -11,8 +11,6 @@ use crate::config::Flaw;
 const LARGE_SHARE: u64 = 4;
 /// Small writes pass the line, unless it has not moved for this long.
 const STANDSTILL: Span = Span::from_ms(1_000);
-/// How often the connections in the line count as alive.
-const ALIVE_EVERY: Span = Span::from_ms(200);
 
 /// The bytes of writes that a node has taken and not applied, and their limit.
 #[derive(Clone, Copy)]
@@ -52,7 +50,6 @@ pub struct WriteLine {
     /// The connections and the bytes of their writes, in order of arrival.
     waiting: VecDeque<(ConnId, u64)>,
     moved_at: Time,
-    alive_at: Time,
 }
 
 impl WriteLine {
@@ -110,16 +107,6 @@ impl WriteLine {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
-    }
-
-    /// The connections that are due to count as alive. Their pings cannot get past the write that waits.
-    pub fn alive(&mut self, now: Time) -> impl Iterator<Item = ConnId> {
-        let is_due = self.alive_at + ALIVE_EVERY <= now;
-        if is_due {
-            self.alive_at = now;
-        }
-        let due = if is_due { self.waiting.len() } else { 0 };
-        self.waiting.iter().take(due).map(|(conn, _)| *conn)
     }
 }
 

@@ -20,7 +20,9 @@ mod paths;
 mod writing;
 
 use core::cell::RefCell;
+use core::future::poll_fn;
 use core::mem;
+use core::pin::pin;
 use std::borrow::Cow;
 use std::os::fd::RawFd;
 use std::rc::Rc;
@@ -41,7 +43,7 @@ use self::decoded::Decoded;
 pub(crate) use self::options::Options;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
 use super::refusal_cause::TOO_MANY_CLIENTS;
-use crate::driver::NodeHandle;
+use crate::driver::{NodeHandle, PauseTimer};
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::security::Security;
 use crate::security::access_table::Access;
@@ -123,7 +125,6 @@ pub(crate) async fn serve_known(
         id,
         socket,
         tcp: tcp.map(Socket).inspect(|it| it.buffer_little(0)),
-        is_behind: false,
         undecoded: None,
         out,
         wake,
@@ -190,8 +191,6 @@ struct Client {
     id: ConnId,
     socket: WebSocket,
     tcp: Option<Socket>,
-    /// Whether the frames to send have had to wait for the socket.
-    is_behind: bool,
     /// A long message, which another thread decodes.
     undecoded: Option<Message>,
     out: Rc<RefCell<Outbox>>,
@@ -260,11 +259,29 @@ impl Client {
         }
     }
 
+    /// Serves the client, and runs the pause timer whenever that waits for anything but input.
     async fn run(&mut self) -> End {
+        let Self { id, tcp, .. } = *self;
+        let hub = self.hub.clone();
+        let out = Rc::clone(&self.out);
+        let mut pause = PauseTimer::default();
+        let mut exchange = pin!(self.exchange());
+        poll_fn(|cx| {
+            let end = exchange.as_mut().poll(cx);
+            if end.is_pending() && !out.borrow().is_reading {
+                pause.poll(cx, (&hub, id), tcp, out.borrow().is_backlog);
+            }
+            end
+        })
+        .await
+    }
+
+    async fn exchange(&mut self) -> End {
         // Deadline for opening a session. Afterwards the time of the next ping.
         let mut deadline = Instant::now() + self.hub.limits().login;
         let mut attached = false;
         loop {
+            self.out.borrow_mut().is_reading = false;
             if let Err(end) = self.write().await {
                 return end;
             }
@@ -290,6 +307,8 @@ impl Client {
                 attached = true;
                 deadline = Instant::now() + self.options.interval(ms);
             }
+            let may_read = self.may_read();
+            self.out.borrow_mut().is_reading = may_read;
             tokio::select! {
                 biased;
                 () = self.wake.notified() => {}
@@ -304,7 +323,7 @@ impl Client {
                         self.out.borrow_mut().push(self.options.prompt());
                     }
                 },
-                message = self.socket.next(), if self.may_read() => {
+                message = self.socket.next(), if may_read => {
                     if let Err(end) = self.take(message) {
                         if matches!(end, End::CutOff(..)) {
                             // Earlier requests of the client still get their replies.

@@ -92,7 +92,7 @@ impl NodeHandle {
         })
     }
 
-    /// Calls the connections for whose writes there is room now. Those that are still waiting count as alive.
+    /// Calls the connections for whose writes there is room now.
     pub(super) fn resume_writes(&self, now: Time) {
         let mut queues = self.0.queues.borrow_mut();
         if queues.line.is_empty() {
@@ -103,11 +103,6 @@ impl NodeHandle {
             if let Some(client) = clients.get_mut(&conn) {
                 client.turn = Turn::Called;
                 client.sink.resume();
-            }
-        }
-        for conn in queues.line.alive(now).collect::<Vec<_>>() {
-            if let Some(client) = clients.get_mut(&conn) {
-                queues.touch(conn, client);
             }
         }
     }

@@ -70,6 +70,15 @@ impl Socket {
         asked[0].revents() == Some(PollFlags::POLLOUT)
     }
 
+    /// Whether the other end has closed or reset the connection, even if some input is unread.
+    pub(crate) fn is_closed(self) -> bool {
+        #[cfg(target_os = "linux")]
+        let closed = PollFlags::from_bits_retain(nix::libc::POLLRDHUP);
+        #[cfg(not(target_os = "linux"))]
+        let closed = PollFlags::POLLHUP;
+        poll(&mut [PollFd::new(self.borrow(), closed)], PollTimeout::ZERO) == Ok(1)
+    }
+
     /// The bytes that have arrived and are not read yet.
     pub(crate) fn unread(self) -> u64 {
         rustix::io::ioctl_fionread(self.borrow()).unwrap_or(0)

@@ -30,8 +30,11 @@ pub(super) struct Outbox {
     pub(super) frames: Vec<Message>,
     pub(super) bytes: usize,
     pub(super) window: Window,
-    /// Whether a frame has waited for the thread that built it, so that the lease is checked again.
-    pub(super) has_waited: bool,
+    /// Whether frames have had to wait, for the socket or for the thread that built them, so that
+    /// the lease is checked again.
+    pub(super) is_backlog: bool,
+    /// Whether the connection's task is waiting for input.
+    pub(super) is_reading: bool,
     /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
     pub(super) connecting: bool,
     /// Timeout of the session in milliseconds, once it is open.
@@ -54,7 +57,8 @@ impl Outbox {
             frames: Vec::new(),
             bytes: 0,
             window,
-            has_waited: false,
+            is_backlog: false,
+            is_reading: false,
             connecting: false,
             session_ms: None,
             zxid: Index(0),
@@ -178,7 +182,7 @@ impl ClientSink for Sink {
             Encoding::Binary => Message::Binary(reply.into()),
         };
         out.zxid = out.zxid.max(zxid);
-        out.has_waited = true;
+        out.is_backlog = true;
         let length = out.push(message);
         out.window.answer(length);
     }

@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use axum::extract::ws::WebSocket;
 use futures_util::{FutureExt, Sink};
-use tokio::time::{Instant, interval, sleep};
+use tokio::time::{Instant, sleep};
 
 use super::outbox::length_of;
 use super::{Client, End};
@@ -19,8 +19,6 @@ use crate::telemetry::incidents::Incident;
 
 /// Time after which a client that reads nothing is disconnected.
 const STALL_LIMIT: Duration = Duration::from_secs(10);
-/// How often a connection that waits to write checks whether its client has sent anything.
-const LISTEN_EVERY: Duration = Duration::from_millis(250);
 /// The library moves the rest of a frame after each partial write, so a frame above this size is written in few pieces.
 const LONG_FRAME: usize = 4 << 20;
 const PIECES: usize = 32;
@@ -36,7 +34,6 @@ type Write = fn(Pin<&mut WebSocket>, &mut Context<'_>) -> Poll<Result<(), axum::
 impl Client {
     /// Sends all waiting frames with one flush.
     pub(super) async fn write(&mut self) -> Result<(), End> {
-        self.is_behind |= mem::take(&mut self.out.borrow_mut().has_waited);
         self.check_backlog()?;
         let (frames, end) = {
             let mut out = self.out.borrow_mut();
@@ -61,7 +58,8 @@ impl Client {
             self.complete(Sink::poll_flush).await?;
             widened.inspect(|it| it.buffer_little(0));
         }
-        self.is_behind &= !self.out.borrow().frames.is_empty();
+        let mut out = self.out.borrow_mut();
+        out.is_backlog &= !out.frames.is_empty();
         end
     }
 
@@ -73,7 +71,7 @@ impl Client {
 
     fn check_backlog(&self) -> Result<(), End> {
         let out = self.out.borrow();
-        if self.is_behind && out.closing.is_some_and(closes_at_once) {
+        if out.is_backlog && out.closing.is_some_and(closes_at_once) {
             return Err(End::Late);
         }
         if let Some(tcp) = self.tcp.filter(|_| out.is_sent_away) {
@@ -86,25 +84,18 @@ impl Client {
     }
 
     /// Completes a step of writing. A backlog is written only under the session's lease, and a client counts as alive if it
-    /// makes room in a full socket or sends anything.
+    /// makes room in a full socket.
     async fn complete(&mut self, write: Write) -> Result<(), End> {
-        if !self.is_behind {
+        if !self.out.borrow().is_backlog {
             let attempt = poll_fn(|cx| write(Pin::new(&mut self.socket), cx));
             if let Some(written) = attempt.now_or_never() {
                 return written.map_err(|_| End::Gone);
             }
-            self.is_behind = true;
+            self.out.borrow_mut().is_backlog = true;
         }
         let wake = Rc::clone(&self.wake);
         let (mut stall, mut woken) = (pin!(sleep(STALL_LIMIT)), pin!(wake.notified()));
-        let (mut listen, mut unread) = (interval(LISTEN_EVERY), self.tcp.map(Socket::unread));
         let written = poll_fn(|cx| {
-            while listen.poll_tick(cx).is_ready() {
-                let now = self.tcp.map(Socket::unread);
-                if mem::replace(&mut unread, now) < now {
-                    self.hub.touch(self.id);
-                }
-            }
             while woken.as_mut().poll(cx).is_ready() {
                 woken.set(wake.notified());
             }

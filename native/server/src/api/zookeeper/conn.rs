@@ -34,6 +34,7 @@ use self::outbox::{Phase, Sink};
 use super::decode::{self, op};
 use super::encode::{self, Tag};
 use super::{Server, four_letter_words};
+use crate::driver::PauseTimer;
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 use crate::net::stream::Stream;
@@ -110,6 +111,7 @@ pub(super) async fn run(
         seen: Index(0),
         held: None,
         last_read: 0,
+        pause: PauseTimer::default(),
     };
     let end = conn.serve().await;
     if let Stage::Open(id) = conn.stage {
@@ -159,6 +161,7 @@ struct Connection {
     held: Option<Box<Ask>>,
     /// The bytes that the last read brought.
     last_read: usize,
+    pause: PauseTimer,
 }
 
 /// A request on its way to the node.
@@ -224,8 +227,7 @@ impl Connection {
                 continue;
             }
             if !self.may_read() {
-                self.read_ahead(cx);
-                return Ok(());
+                break;
             }
             if !self.rest.is_empty() {
                 let mut rest = core::mem::take(&mut self.rest);
@@ -238,28 +240,19 @@ impl Connection {
             // A client that keeps the socket full must let the others in.
             let is_bulk = READ_BYTES / 4 <= self.last_read;
             if is_bulk && !self.server.hub.turns().take(self.last_read, cx.waker()) {
-                return Ok(());
+                break;
             }
             if self.read(cx)?.is_pending() {
                 return Ok(());
             }
         }
-    }
-
-    /// Reads a little while requests must wait, so that the client's pings still keep its session alive. The end of the
-    /// stream is left to `read`, after the requests before it.
-    fn read_ahead(&mut self, cx: &mut Context<'_>) {
-        let mut rest = core::mem::take(&mut self.rest);
-        while self.out.borrow().phase == Phase::Open && rest.len() < READ_BYTES {
-            rest.reserve(4 << 10);
-            let Ok(Poll::Ready(())) = self.fill(cx, &mut rest) else {
-                break;
-            };
-            self.touch();
+        if let Stage::Open(id) = self.stage {
+            let socket = self.socket();
+            let has_backlog = self.out.borrow().buffer.is_backlog();
+            self.pause
+                .poll(cx, (&self.server.hub, id), Some(socket), has_backlog);
         }
-        if !rest.is_empty() {
-            self.rest = rest;
-        }
+        Ok(())
     }
 
     fn touch(&self) {

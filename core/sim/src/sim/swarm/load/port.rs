@@ -8,7 +8,7 @@ use core::mem;
 use core::time::Duration;
 
 use bytes::Bytes;
-use otterkeeper_node::flow::{LongRequests, Pipelines};
+use otterkeeper_node::flow::{Liveness, LongRequests, Paused, Pipelines};
 
 use super::client::Client;
 use super::{TICK, WORK_PER_TICK};
@@ -35,6 +35,8 @@ pub(super) struct Port {
     touched: Vec<ConnId>,
     /// When the thread for long replies has finished those that it has.
     built_at: Time,
+    /// When paused connections are checked next.
+    check_at: Time,
 }
 
 struct Conn {
@@ -42,6 +44,7 @@ struct Conn {
     buffer: SendBuffer,
     turn: Turn,
     waits_for_turn: bool,
+    liveness: Liveness,
     /// For each request without a reply: when it was passed on, if it is a write.
     asked_at: VecDeque<Option<Time>>,
     /// Outputs that are not in the buffer yet, each with the time from which it can be.
@@ -61,6 +64,7 @@ impl Port {
             write_bytes: 0,
             touched: Vec::new(),
             built_at: Time(0),
+            check_at: Time(0),
         }
     }
 
@@ -70,6 +74,7 @@ impl Port {
             buffer: SendBuffer::default(),
             turn: Turn::Outside,
             waits_for_turn: false,
+            liveness: Liveness::default(),
             asked_at: VecDeque::new(),
             outputs: VecDeque::new(),
         };
@@ -101,7 +106,6 @@ impl Port {
         while let Some(id) = self.line.call(&mut room, now) {
             self.conns.entry(id).and_modify(|it| it.turn = Turn::Called);
         }
-        self.touched.extend(self.line.alive(now));
         let mut work = 0;
         for id in first
             .into_iter()
@@ -110,12 +114,31 @@ impl Port {
             let client = &mut clients[id.0 as usize];
             work += self.write(id, now, view, client) + self.read(id, now, view, client);
         }
+        if self.check_at <= now {
+            self.check_at = now + Liveness::EVERY;
+            self.check_paused(clients);
+        }
         if !self.touched.is_empty() {
             let conns = mem::take(&mut self.touched);
             self.inputs.push(NodeInput::Touched { conns });
         }
         self.write_bytes = 0;
         (mem::take(&mut self.inputs), work)
+    }
+
+    /// A connection is paused if it has left requests in its socket.
+    fn check_paused(&mut self, clients: &[Client]) {
+        for (id, conn) in &mut self.conns {
+            let lengths = clients[id.0 as usize].requests.iter().map(write_bytes);
+            let paused = Paused {
+                is_closed: false,
+                has_backlog: conn.buffer.is_backlog(),
+                unread: lengths.map(|it| it.unwrap_or(HEADER)).sum(),
+            };
+            if paused.unread > 0 && conn.liveness.check(paused, &self.limits) {
+                self.touched.push(*id);
+            }
+        }
     }
 
     fn room(&self, view: View<'_>) -> Room {

@@ -1,0 +1,50 @@
+//! Looks at a connection's socket while the server does not read from it, and reports to the core.
+
+use core::pin::Pin;
+use core::task::Context;
+use core::time::Duration;
+
+use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::flow::{Liveness, Paused};
+use tokio::time::{Sleep, sleep};
+
+use super::handle::NodeHandle;
+use crate::net::socket::Socket;
+
+#[derive(Default)]
+pub(crate) struct PauseTimer {
+    /// It outlives a pause, because a busy connection pauses many times before it fires.
+    timer: Option<Pin<Box<Sleep>>>,
+    liveness: Liveness,
+}
+
+impl PauseTimer {
+    /// Call this before a connection's task sleeps without waiting for input.
+    pub(crate) fn poll(
+        &mut self,
+        cx: &mut Context<'_>,
+        (hub, conn): (&NodeHandle, ConnId),
+        socket: Option<Socket>,
+        has_backlog: bool,
+    ) {
+        let start = || Box::pin(sleep(Duration::from_micros(Liveness::EVERY.0)));
+        while self
+            .timer
+            .get_or_insert_with(start)
+            .as_mut()
+            .poll(cx)
+            .is_ready()
+        {
+            self.timer = None;
+            let paused = Paused {
+                is_closed: socket.is_some_and(Socket::is_closed),
+                has_backlog,
+                unread: socket.map_or(0, Socket::unread) as usize,
+            };
+            if self.liveness.check(paused, &hub.flow()) {
+                hub.touch(conn);
+                hub.0.disk.bell.notify_one();
+            }
+        }
+    }
+}
