@@ -2,6 +2,7 @@
 //! simulator drive the same code. It is public only for the server, and may change in any version.
 // See docs/design-rules.md#flow-control.
 
+mod allowance;
 mod link_queue;
 mod long_requests;
 mod pause;
@@ -13,6 +14,7 @@ mod write_line;
 
 use alloc::vec::Vec;
 
+pub use self::allowance::{Allowance, Unsent};
 pub use self::link_queue::{LinkQueue, is_bulk};
 pub use self::long_requests::LongRequests;
 pub use self::pause::{Liveness, Paused};
@@ -46,6 +48,8 @@ pub struct Limits {
     pub backlog: usize,
     /// Output that a client has not taken, from which its connection is closed.
     pub unsent: usize,
+    /// Output that all clients together have not taken, if a memory budget limits it.
+    pub allowance: Option<usize>,
     /// Output that a client has taken, and that may stay in its buffer.
     pub stale: usize,
     /// What a socket is sure to buffer in each direction.
@@ -71,6 +75,7 @@ impl Limits {
             unanswered: (inflight / 2).min(unsent / 2).max(1),
             backlog: append.min(unsent / 4).max(1),
             unsent,
+            allowance: None,
             stale: append / 16,
             socket: append / 16,
             control_queue: append,
@@ -78,6 +83,18 @@ impl Limits {
             bulk_queue: inflight.saturating_mul(4),
             flaw: None,
         }
+    }
+
+    /// These limits under a memory budget whose buffers may use `share`, if one is enforced.
+    #[must_use]
+    pub fn within(mut self, share: Option<u64>) -> Self {
+        self.allowance = share.map(|it| usize::try_from(it / 4).unwrap_or(usize::MAX));
+        if let Some(allowance) = self.allowance {
+            // As for `unsent`: one client cannot exceed it just by asking for much.
+            self.unanswered = self.unanswered.min(allowance / 2).max(1);
+            self.backlog = self.backlog.min(allowance / 4).max(1);
+        }
+        self
     }
 
     /// These limits with a planted flaw. It has no effect without the feature `planted`.

@@ -115,6 +115,18 @@ impl Window {
         self.pipeline.admits(self.unanswered()) && !self.is_full(unsent)
     }
 
+    /// Whether a read with a reply of this size could leave more output than the socket takes.
+    #[must_use]
+    pub const fn may_back_up(&self, reply_bytes: usize, unsent: usize) -> bool {
+        reply_bytes > 0 && reply_bytes + self.bytes + unsent >= self.limits.socket
+    }
+
+    /// The length of the longest reply that the client may not have taken.
+    #[must_use]
+    pub const fn longest_reply(&self) -> usize {
+        self.longest_reply
+    }
+
     /// Whether the client is so far behind that it loses its connection. One reply does not count, so that every znode can
     /// be read at every member.
     #[must_use]

@@ -68,6 +68,8 @@ pub(super) struct Clients {
     held: HeldWrites,
     confirmations: Confirmations,
     keepalive: Keepalive,
+    /// The bytes of the events that wait for a lease, for each connection that has any.
+    held_events: BTreeMap<ConnId, usize>,
     /// The outputs of the step up to this position have been checked against the leases.
     checked: usize,
     /// Replies of this many bytes or more are left to the driver.
@@ -110,6 +112,7 @@ impl Clients {
             held: HeldWrites::default(),
             confirmations: Confirmations::default(),
             keepalive: Keepalive::new(incarnation, now),
+            held_events: BTreeMap::new(),
             checked: 0,
             defers_from: None,
             deferred: Vec::new(),
@@ -311,6 +314,7 @@ impl Clients {
         self.attaching.retain(|_, waiting| *waiting != conn);
         self.commands.forget(conn);
         self.held.forget(conn);
+        self.held_events.remove(&conn);
         self.stale_watches.closed(conn, &mut self.watches);
     }
 

@@ -23,6 +23,7 @@ use core::cell::RefCell;
 use core::future::poll_fn;
 use core::mem;
 use core::pin::pin;
+use core::task::{Context, Poll};
 use std::borrow::Cow;
 use std::os::fd::RawFd;
 use std::rc::Rc;
@@ -31,6 +32,7 @@ use std::sync::Arc;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use futures_util::{FutureExt, SinkExt, StreamExt};
 use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::flow::Unsent;
 use otterkeeper_node::request::{CloseReason, Identity, NodeRequest, Request};
 use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::wire::json::{self, JsonError};
@@ -43,7 +45,7 @@ use self::decoded::Decoded;
 pub(crate) use self::options::Options;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
 use super::refusal_cause::TOO_MANY_CLIENTS;
-use crate::driver::{NodeHandle, PauseTimer};
+use crate::driver::{NodeHandle, OVER_ALLOWANCE, PauseTimer};
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::security::Security;
 use crate::security::access_table::Access;
@@ -125,6 +127,7 @@ pub(crate) async fn serve_known(
         id,
         socket,
         tcp: tcp.map(Socket).inspect(|it| it.buffer_little(0)),
+        batch: Unsent::default(),
         undecoded: None,
         out,
         wake,
@@ -150,6 +153,8 @@ enum End {
     Closed,
     /// The node closed the connection, and what the client has not taken is dropped.
     Late,
+    /// Its output must be freed at once, so the client gets no last frame.
+    OverAllowance,
     /// The server stops, and everything is sent.
     SentAway,
     /// The client broke the protocol or a limit, as this text says.
@@ -191,6 +196,8 @@ struct Client {
     id: ConnId,
     socket: WebSocket,
     tcp: Option<Socket>,
+    /// The frames that have left the outbox, and are being written.
+    batch: Unsent,
     /// A long message, which another thread decodes.
     undecoded: Option<Message>,
     out: Rc<RefCell<Outbox>>,
@@ -231,6 +238,12 @@ impl Client {
                 false
             }
             End::Late => true,
+            End::OverAllowance => {
+                note(Incident::SlowReader, || {
+                    format!("closed the connection from {address}: {OVER_ALLOWANCE}")
+                });
+                true
+            }
             End::Closed => {
                 let why = "see the previous frame for the reason";
                 let limit = if is_abrupt {
@@ -295,13 +308,6 @@ impl Client {
                     Err(end) => return end,
                 }
             }
-            if let Some(wait) = self.held.as_ref().map(|held| held.wait)
-                && Self::may_pass(&self.hub, self.id, wait).await
-                && let Some(held) = self.held.take()
-            {
-                self.hub.request(self.id, held.id, held.request);
-                continue;
-            }
             let session_ms = self.out.borrow().session_ms;
             if let (false, Some(ms)) = (attached, session_ms) {
                 attached = true;
@@ -309,8 +315,16 @@ impl Client {
             }
             let may_read = self.may_read();
             self.out.borrow_mut().is_reading = may_read;
+            let wait = self.held.as_ref().map(|held| held.wait);
+            let turn =
+                poll_fn(|cx| Self::poll_held(&self.hub, self.id, &self.out.borrow(), wait, cx));
             tokio::select! {
                 biased;
+                () = turn => {
+                    if let Some(held) = self.held.take() {
+                        self.hub.request(self.id, held.id, held.request);
+                    }
+                }
                 () = self.wake.notified() => {}
                 () = tokio::time::sleep_until(deadline) => match session_ms {
                     None => {
@@ -336,14 +350,23 @@ impl Client {
         }
     }
 
-    /// Whether the held request may go to the node. If not, the sink wakes this task later.
-    async fn may_pass(hub: &NodeHandle, id: ConnId, wait: Wait) -> bool {
-        match wait {
-            Wait::Turn(reply_bytes) => {
-                hub.turns().wait(reply_bytes).await;
-                true
-            }
-            Wait::Room(length) => hub.takes_write(id, length),
+    /// Whether the held request may go to the node. If not, this task is woken later.
+    fn poll_held(
+        hub: &NodeHandle,
+        id: ConnId,
+        out: &Outbox,
+        wait: Option<Wait>,
+        cx: &Context<'_>,
+    ) -> Poll<()> {
+        let may_pass = match wait {
+            Some(Wait::Turn(bytes)) => hub.takes_read(&out.window, out.bytes, bytes, cx.waker()),
+            Some(Wait::Room(length)) => hub.takes_write(id, length),
+            None => false,
+        };
+        if may_pass {
+            Poll::Ready(())
+        } else {
+            Poll::Pending
         }
     }
 

@@ -10,7 +10,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::flow::{Limits, LongRequests, Pipelines, Turn, WriteLine};
+use otterkeeper_node::flow::{Allowance, Limits, LongRequests, Pipelines, Turn, WriteLine};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
@@ -92,6 +92,9 @@ pub(super) struct Shared {
     pub(super) long_requests: RefCell<LongRequests>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
+    pub(super) allowance: RefCell<Allowance>,
+    /// The reads that wait because the allowance is exceeded.
+    pub(super) held_reads: Rc<Turns>,
     pub(super) pipelines: Rc<Pipelines>,
     pub(super) changes: RefCell<RoleChanges>,
     /// How many connections to clients are not over yet.
@@ -235,6 +238,8 @@ impl NodeHandle {
             addresses: Addresses::default(),
             flow: Cell::new(flow),
             turns: Turns::new(flow.step),
+            allowance: RefCell::new(Allowance::new(&flow)),
+            held_reads: Turns::new(flow.step),
             pipelines: Rc::default(),
             changes: RefCell::default(),
             served: Cell::new(0),
@@ -287,10 +292,13 @@ impl NodeHandle {
         self.0.limits.get()
     }
 
-    pub(crate) fn set_limits(&self, limits: ClientLimits) {
+    /// Call this before the first client connects. `share` is that of an enforced memory budget.
+    pub(crate) fn set_limits(&self, limits: ClientLimits, share: Option<u64>) {
         self.0.limits.set(limits);
         let flow = self.with_view(|view| Limits::new(view.settings(), limits.unsent_bytes));
+        let flow = flow.within(share);
         self.0.flow.set(flow);
+        self.0.allowance.replace(Allowance::new(&flow));
     }
 
     /// Whether the address in `IP:PORT` has as many connections as it may have.
@@ -442,6 +450,7 @@ impl NodeHandle {
 
     /// Forgets a connection.
     pub(super) fn take_out(&self, conn: ConnId) -> Option<Client> {
+        self.0.allowance.borrow_mut().forget(conn);
         let client = self.0.clients.borrow_mut().remove(&conn)?;
         let gone = NodeInput::ClientGone { conn };
         self.0.queues.borrow_mut().clients.push(gone);

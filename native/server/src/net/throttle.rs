@@ -27,20 +27,22 @@ impl Turns {
 
     /// Whether work of this weight may be done now. If not, `waker` is woken when it is worth asking again.
     pub(crate) fn take(self: &Rc<Self>, weight: usize, waker: &Waker) -> bool {
-        if !self.is_renewing.replace(true) {
-            spawn_local(Rc::clone(self).renew());
-        }
+        self.keep_renewing();
         let task = waker.data().addr();
         self.line.borrow_mut().take(weight, task, || waker.clone())
     }
 
-    /// Waits until work of this weight may be done.
-    pub(crate) async fn wait(self: &Rc<Self>, weight: usize) {
-        poll_fn(|cx| match self.take(weight, cx.waker()) {
-            true => Poll::Ready(()),
-            false => Poll::Pending,
-        })
-        .await;
+    /// Stops all turns, or lets them resume.
+    pub(crate) fn hold(self: &Rc<Self>, is_held: bool) {
+        if self.line.borrow_mut().hold(is_held) {
+            self.keep_renewing();
+        }
+    }
+
+    fn keep_renewing(self: &Rc<Self>) {
+        if !self.is_renewing.replace(true) {
+            spawn_local(Rc::clone(self).renew());
+        }
     }
 
     /// Runs a future to its end. Each of its pieces takes a turn of weight 1.
@@ -77,7 +79,7 @@ mod tests {
             assert!(turns.take(PORTION, Waker::noop()));
             assert!((0..3).all(|_| !turns.take(PORTION, Waker::noop())));
             let limit = core::time::Duration::from_secs(30);
-            let waiter = spawn_local(async move { turns.wait(1).await });
+            let waiter = spawn_local(async move { turns.run(async {}).await });
             assert!(tokio::time::timeout(limit, waiter).await.is_ok());
         });
     }

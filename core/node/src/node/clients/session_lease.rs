@@ -2,6 +2,7 @@
 //! that it lives.
 // See docs/design-rules.md#session-leases.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 
@@ -15,6 +16,8 @@ use crate::wire::message::PeerMessage;
 
 /// Replies and events that one connection may hold back. Beyond this limit it is closed.
 const HELD_OUTPUTS: usize = 100_000;
+/// About the memory of a held event beside its path.
+const EVENT_BYTES: usize = 128;
 
 /// Until when a connection may send, and what waits for more time.
 #[derive(Clone)]
@@ -87,6 +90,9 @@ impl Clients {
             if let Some(conn) = receiver(&output)
                 && let Some(client) = conns.get_mut(&conn)
             {
+                if let NodeOutput::Notify { event, .. } = &output {
+                    *self.held_events.entry(conn).or_default() += EVENT_BYTES + event.path.len();
+                }
                 client.lease.held.push(output);
                 overflowed.extend((client.lease.held.len() == HELD_OUTPUTS).then_some(conn));
             }
@@ -121,6 +127,10 @@ impl Clients {
     /// The number of replies and events that wait for a lease.
     pub(in crate::node) fn held_outputs(&self) -> usize {
         self.conns.values().map(|it| it.lease.held.len()).sum()
+    }
+
+    pub(in crate::node) const fn held_events(&self) -> &BTreeMap<ConnId, usize> {
+        &self.held_events
     }
 
     /// The request for leases that is due, and the leader to send it to.
@@ -160,6 +170,7 @@ impl Clients {
                 client.lease.begin(since, known.timeout_ms);
                 if replica.now < client.lease.until {
                     replica.out.append(&mut client.lease.held);
+                    self.held_events.remove(conn);
                 } else if !client.lease.held.is_empty() {
                     // The confirmation took longer than the lease lasts.
                     self.keepalive.touch(session, replica);

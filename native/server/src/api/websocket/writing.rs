@@ -10,6 +10,7 @@ use std::rc::Rc;
 
 use axum::extract::ws::WebSocket;
 use futures_util::{FutureExt, Sink};
+use otterkeeper_node::flow::Unsent;
 use tokio::time::{Instant, sleep};
 
 use super::outbox::length_of;
@@ -48,19 +49,43 @@ impl Client {
         };
         if !frames.is_empty() {
             let longest = frames.iter().map(length_of).max().unwrap_or(0);
+            self.batch.bytes = frames.iter().map(length_of).sum();
+            self.batch.longest_reply = longest;
             let widened = self.tcp.filter(|_| LONG_FRAME < longest);
             widened.inspect(|it| it.buffer_little(longest / PIECES));
+            // The library holds a frame until it is ready for the next.
+            let mut last = 0;
             for frame in frames {
                 self.complete(Sink::poll_ready).await?;
+                self.batch.bytes -= last;
+                self.batch.taken += mem::replace(&mut last, length_of(&frame));
                 let sent = Pin::new(&mut self.socket).start_send(frame);
                 sent.map_err(|_| End::Gone)?;
             }
             self.complete(Sink::poll_flush).await?;
             widened.inspect(|it| it.buffer_little(0));
+            self.batch.bytes = 0;
+            self.batch.longest_reply = 0;
+            self.batch.taken += last;
         }
+        self.report_unsent()?;
         let mut out = self.out.borrow_mut();
         out.is_backlog &= !out.frames.is_empty();
         end
+    }
+
+    fn report_unsent(&mut self) -> Result<(), End> {
+        let out = self.out.borrow();
+        let unsent = Unsent {
+            bytes: self.batch.bytes + out.bytes,
+            longest_reply: self.batch.longest_reply.max(out.window.longest_reply()),
+            taken: mem::take(&mut self.batch.taken),
+        };
+        if self.hub.report_unsent(self.id, unsent) {
+            Ok(())
+        } else {
+            Err(End::OverAllowance)
+        }
     }
 
     fn note_reading(&self) {
@@ -100,6 +125,7 @@ impl Client {
                 woken.set(wake.notified());
             }
             self.check_backlog()?;
+            self.report_unsent()?;
             if self.hub.may_send_backlog(self.id, self.tcp) {
                 if self.tcp.is_some_and(Socket::has_room) {
                     self.note_reading();

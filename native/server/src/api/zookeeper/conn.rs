@@ -482,8 +482,11 @@ impl Connection {
 
     /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
     fn has_turn(&self, reply_bytes: usize, waker: &Waker) -> bool {
-        reply_bytes < self.server.hub.flow().large
-            || self.server.hub.turns().take(reply_bytes, waker)
+        let out = self.out.borrow();
+        let unsent = out.buffer.unsent().len();
+        self.server
+            .hub
+            .takes_read(&out.window, unsent, reply_bytes, waker)
     }
 
     /// Passes a request to the node, or holds it. Returns whether it was passed on.

@@ -8,7 +8,7 @@ use core::mem;
 use core::time::Duration;
 
 use bytes::Bytes;
-use otterkeeper_node::flow::{Liveness, LongRequests, Paused, Pipelines};
+use otterkeeper_node::flow::{Allowance, Liveness, LongRequests, Paused, Pipelines, Unsent};
 
 use super::client::Client;
 use super::{TICK, WORK_PER_TICK};
@@ -26,6 +26,9 @@ pub(super) struct Port {
     /// The number of a connection is the place of its client.
     conns: BTreeMap<ConnId, Conn>,
     turns: Turns<ConnId, ConnId>,
+    allowance: Allowance,
+    /// The reads that wait because the allowance is exceeded.
+    held_reads: Turns<ConnId, ConnId>,
     line: WriteLine,
     pipelines: Rc<Pipelines>,
     long_requests: LongRequests,
@@ -57,6 +60,8 @@ impl Port {
             limits,
             conns: BTreeMap::new(),
             turns: limits.turns(),
+            allowance: Allowance::new(&limits),
+            held_reads: limits.turns(),
             line: WriteLine::new(limits),
             pipelines: Rc::default(),
             long_requests: LongRequests::default(),
@@ -96,7 +101,11 @@ impl Port {
         clients: &mut [Client],
     ) -> (Vec<NodeInput>, usize) {
         let mut first = Vec::new();
+        // Every connection reports below, so none needs waking.
+        self.allowance.enforce(view, now, |_| {});
+        self.held_reads.hold(self.allowance.is_exceeded());
         self.turns.renew(|conn| first.push(conn));
+        self.held_reads.renew(|conn| first.push(conn));
         for id in &first {
             self.conns
                 .entry(*id)
@@ -172,7 +181,13 @@ impl Port {
                 break;
             }
             let weight = length.max(reply_bytes.unwrap_or(0));
-            if conn.turn == Turn::Outside && self.limits.large <= weight {
+            let bytes = reply_bytes.unwrap_or(0);
+            let unsent = conn.buffer.unsent().len();
+            if conn.window.may_back_up(bytes, unsent) && self.allowance.is_exceeded() {
+                self.held_reads.hold(true);
+                let weight = bytes.max(self.limits.socket);
+                conn.waits_for_turn = !self.held_reads.take(weight, id, || id);
+            } else if conn.turn == Turn::Outside && self.limits.large <= weight {
                 conn.waits_for_turn = !self.turns.take(weight, id, || id);
             }
             let asker = (id, &mut conn.turn);
@@ -218,12 +233,19 @@ impl Port {
         } else {
             conn.buffer.block(&self.limits);
         }
-        if client.is_connected && conn.window.is_overrun(unsent - written) {
+        let report = Unsent {
+            bytes: unsent - written,
+            longest_reply: conn.window.longest_reply(),
+            taken: written,
+        };
+        let may_stay = self.allowance.report(id, report, || now);
+        if client.is_connected && (!may_stay || conn.window.is_overrun(report.bytes)) {
             client.cut_off(None);
             self.inputs.push(NodeInput::ClientGone { conn: id });
         }
         if !client.is_connected {
             self.conns.remove(&id);
+            self.allowance.forget(id);
         }
         written
     }

@@ -8,11 +8,13 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::time::SystemTime;
 
+use otterkeeper_node::flow::Unsent;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::outbox::{Outbox, Phase};
 use super::{Connection, End, Stage};
+use crate::driver::OVER_ALLOWANCE;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::telemetry::incidents::Incident;
 
@@ -38,6 +40,7 @@ impl Connection {
             Stage::Open(id) if is_backlog => hub.may_send_backlog(id, Some(socket)),
             _ => true,
         };
+        let before = out.buffer.unsent().len();
         while may_write && !out.buffer.unsent().is_empty() {
             let written = pin!(self.stream.write(out.buffer.unsent())).poll(cx);
             match written? {
@@ -54,6 +57,16 @@ impl Connection {
         if out.window.is_overrun(unsent) {
             let why = format!("it left {unsent} bytes of replies unread");
             return Err(End::CutOff(Incident::SlowReader, why));
+        }
+        let report = Unsent {
+            bytes: unsent,
+            longest_reply: out.window.longest_reply(),
+            taken: before - unsent,
+        };
+        if let Stage::Open(id) = self.stage
+            && !hub.report_unsent(id, report)
+        {
+            return Err(End::CutOff(Incident::SlowReader, OVER_ALLOWANCE.into()));
         }
         // With TLS, the last bytes may still wait for the socket.
         if 0 < unsent || pin!(self.stream.flush()).poll(cx)?.is_pending() {
