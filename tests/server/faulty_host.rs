@@ -1,6 +1,7 @@
 //! The promises to clients hold on a host whose disk is full or whose clock is wrong.
 
 mod repairs;
+mod stalls;
 
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
 

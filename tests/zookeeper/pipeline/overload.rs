@@ -263,3 +263,41 @@ fn a_slow_reader_on_a_websocket_keeps_its_session() {
         READS
     );
 }
+
+#[test]
+fn stalled_readers_share_one_allowance_and_keep_their_sessions() {
+    const EACH: u64 = 20;
+    // That makes an allowance of 4 MiB.
+    let cluster = Cluster::start_with(1, &["--memory-bytes=128MiB"]);
+    let member = cluster.member(0);
+    let mut bystander = Client::new(&member.zk);
+    let large = create("/a", Some(&vec![b'x'; 900_000]), OPEN, 0);
+    bystander.done(op::CREATE, &large);
+    let mut clients = Vec::from_iter((0..EACH).map(|_| Client::new(&member.zk)));
+    let browser = |_| {
+        let (mut socket, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
+        let connect = r#"{"id":1,"op":"connect","timeout_ms":30000}"#;
+        socket.send(connect.into()).unwrap();
+        socket.read().unwrap();
+        socket
+    };
+    let mut sockets = Vec::from_iter((0..EACH).map(browser));
+    for (client, socket) in clients.iter_mut().zip(&mut sockets) {
+        let read = Jute::request(1, op::GET_DATA, &quietly("/a").0).framed();
+        client.wire.send(&read.repeat(8));
+        for _ in 0..8 {
+            let get = r#"{"id":2,"op":"get","path":"/a"}"#;
+            socket.write(get.into()).unwrap();
+        }
+        socket.flush().unwrap();
+    }
+    // Each is far below `unsent-bytes`, but only a few fit into the allowance.
+    let name = r#"connections_closed_total{reason="replies_not_taken"}"#;
+    let closed = || metric(&member.http, name);
+    wait_until("most are closed", closed, |it| *it >= Some(2 * EACH - 10));
+    assert_eq!(metric(&member.http, "sessions"), Some(2 * EACH + 1));
+    bystander.done(
+        op::SET_DATA,
+        &Jute::default().text(b"/a").buffer(None).int(-1),
+    );
+}

@@ -9,7 +9,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use super::Limits;
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
-use crate::node::View;
 
 /// How long output may wait if the allowance is only just exceeded.
 const GRACE: Span = Span::from_ms(1_000);
@@ -115,12 +114,12 @@ impl Allowance {
         self.deadline
     }
 
-    /// Call this after each step. It passes the connections that are furthest behind to `wake`,
-    /// and their next reports tell them to close.
-    pub fn enforce(&mut self, view: View<'_>, now: Time, wake: impl FnMut(ConnId)) {
+    /// Call this after each step, with the bytes of events that the node holds. It passes the
+    /// connections that are furthest behind to `wake`, and their next reports tell them to close.
+    pub fn enforce(&mut self, held: &BTreeMap<ConnId, usize>, now: Time, wake: impl FnMut(ConnId)) {
         if self.limit.is_some() && self.count_at <= now {
             self.count_at = now + COUNT_EVERY;
-            self.count_held(view.held_events(), now);
+            self.count_held(held, now);
         }
         self.close_laggards(now, wake);
     }

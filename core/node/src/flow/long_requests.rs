@@ -3,7 +3,6 @@
 
 use super::Limits;
 use crate::base::time::{Span, Time};
-use crate::node::NodeInput;
 
 /// Time between two warnings. Each lasts several times as long.
 const WARN_EVERY: Span = Span::from_ms(1_000);
@@ -15,19 +14,17 @@ pub struct LongRequests {
 }
 
 impl LongRequests {
-    /// The warning for the node, if one is due now that `bytes` of a request have arrived.
-    pub fn receiving(
-        &mut self,
-        bytes: usize,
-        limits: &Limits,
-        now: impl FnOnce() -> Time,
-    ) -> Option<NodeInput> {
-        let now = (bytes > limits.short).then(now)?;
-        if now < self.next_warning {
-            return None;
+    /// Whether the node must get `NodeInput::LongRequest`, now that a request has `bytes` so far.
+    pub fn warns(&mut self, bytes: usize, limits: &Limits, now: impl FnOnce() -> Time) -> bool {
+        if bytes <= limits.short {
+            return false;
         }
-        self.next_warning = now + WARN_EVERY;
-        Some(NodeInput::LongRequest)
+        let now = now();
+        let is_due = self.next_warning <= now;
+        if is_due {
+            self.next_warning = now + WARN_EVERY;
+        }
+        is_due
     }
 }
 
@@ -40,7 +37,7 @@ mod tests {
         let (mut requests, limits) = (LongRequests::default(), Limits::default());
         let mut warns = |bytes, ms| {
             let now = || Time(0) + Span::from_ms(ms);
-            requests.receiving(bytes, &limits, now).is_some()
+            requests.warns(bytes, &limits, now)
         };
         assert!(!warns(8 << 20, 0));
         assert!(warns(9 << 20, 1));

@@ -25,8 +25,12 @@ pub struct Liveness {
 }
 
 impl Liveness {
-    /// How often the driver checks a paused connection.
-    pub const EVERY: Span = Span::from_ms(250);
+    /// How often the driver checks a paused connection whose session has this timeout. That is
+    /// well within a lease, and rare enough for a herd that waits for its turns.
+    #[must_use]
+    pub const fn interval(timeout: Span) -> Span {
+        Span(timeout.0 / 8)
+    }
 
     /// Whether the client counts as alive. Without a backlog, it is waiting for the server,
     /// whichever window is full. With one, the server is waiting for the client, which must ping.

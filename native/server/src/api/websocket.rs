@@ -281,8 +281,12 @@ impl Client {
         let mut exchange = pin!(self.exchange());
         poll_fn(|cx| {
             let end = exchange.as_mut().poll(cx);
-            if end.is_pending() && !out.borrow().is_reading {
-                pause.poll(cx, (&hub, id), tcp, out.borrow().is_backlog);
+            let out = out.borrow();
+            if let Some(ms) = out
+                .session_ms
+                .filter(|_| end.is_pending() && !out.is_reading)
+            {
+                pause.poll(cx, (&hub, id), tcp, ms, out.is_backlog);
             }
             end
         })

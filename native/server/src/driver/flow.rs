@@ -7,6 +7,8 @@ use std::rc::Rc;
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::flow::{self, Limits, Room, Turn, Unsent, Window};
+use otterkeeper_node::internal::held_events;
+use otterkeeper_node::node::NodeInput;
 use otterkeeper_node::request::{NodeRequest, Request};
 
 use super::delivery::too_long;
@@ -30,8 +32,8 @@ impl NodeHandle {
     /// Reports the bytes that have arrived of a request, before it is passed on.
     pub(crate) fn receiving(&self, bytes: usize) {
         let mut requests = self.0.long_requests.borrow_mut();
-        if let Some(warning) = requests.receiving(bytes, &self.flow(), || self.now()) {
-            self.notify(warning);
+        if requests.warns(bytes, &self.flow(), || self.now()) {
+            self.notify(NodeInput::LongRequest);
         }
     }
 
@@ -97,7 +99,7 @@ impl NodeHandle {
                 client.sink.resume();
             }
         };
-        self.with_view(|view| allowance.enforce(view, now, wake));
+        self.with_view(|view| allowance.enforce(held_events(view), now, wake));
         self.0.held_reads.hold(allowance.is_exceeded());
     }
 

@@ -5,6 +5,7 @@ use core::task::Context;
 use core::time::Duration;
 
 use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::base::time::Span;
 use otterkeeper_node::flow::{Liveness, Paused};
 use tokio::time::{Sleep, sleep};
 
@@ -19,23 +20,22 @@ pub(crate) struct PauseTimer {
 }
 
 impl PauseTimer {
-    /// Call this before a connection's task sleeps without waiting for input.
+    /// Call this before the task of a connection with a session sleeps without waiting for input.
     pub(crate) fn poll(
         &mut self,
         cx: &mut Context<'_>,
         (hub, conn): (&NodeHandle, ConnId),
         socket: Option<Socket>,
+        timeout_ms: u32,
         has_backlog: bool,
     ) {
-        let start = || Box::pin(sleep(Duration::from_micros(Liveness::EVERY.0)));
-        while self
-            .timer
-            .get_or_insert_with(start)
-            .as_mut()
-            .poll(cx)
-            .is_ready()
-        {
-            self.timer = None;
+        let interval = Liveness::interval(Span::from_ms(timeout_ms.into()));
+        let start = || Box::pin(sleep(Duration::from_micros(interval.0)));
+        let timer = self.timer.get_or_insert_with(start);
+        if timer.as_mut().poll(cx).is_ready() {
+            *timer = start();
+            // This registers the waker.
+            let _ = timer.as_mut().poll(cx);
             let paused = Paused {
                 is_closed: socket.is_some_and(Socket::is_closed),
                 has_backlog,

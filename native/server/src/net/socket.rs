@@ -73,7 +73,7 @@ impl Socket {
     /// Whether the other end has closed or reset the connection, even if some input is unread.
     pub(crate) fn is_closed(self) -> bool {
         #[cfg(target_os = "linux")]
-        let closed = PollFlags::from_bits_retain(nix::libc::POLLRDHUP);
+        let closed = PollFlags::from_bits_retain(libc::POLLRDHUP);
         #[cfg(not(target_os = "linux"))]
         let closed = PollFlags::POLLHUP;
         poll(&mut [PollFd::new(self.borrow(), closed)], PollTimeout::ZERO) == Ok(1)

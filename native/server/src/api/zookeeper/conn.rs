@@ -246,11 +246,12 @@ impl Connection {
                 return Ok(());
             }
         }
-        if let Stage::Open(id) = self.stage {
-            let socket = self.socket();
-            let has_backlog = self.out.borrow().buffer.is_backlog();
+        let out = self.out.borrow();
+        if let (Stage::Open(id), Phase::Open | Phase::Parting) = (self.stage, out.phase) {
+            let conn = (&self.server.hub, id);
+            let socket = Some(self.socket());
             self.pause
-                .poll(cx, (&self.server.hub, id), Some(socket), has_backlog);
+                .poll(cx, conn, socket, out.session.1, out.buffer.is_backlog());
         }
         Ok(())
     }

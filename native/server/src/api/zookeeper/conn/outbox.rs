@@ -38,7 +38,7 @@ pub(in crate::api::zookeeper) struct Outbox {
     /// this cluster's zxids, which are higher than its own.
     pub(super) hides_zxids: bool,
     /// Id and timeout in milliseconds of the session; zeroes before the handshake.
-    session: (u64, u32),
+    pub(super) session: (u64, u32),
     established: SystemTime,
     /// Xid and operation of the last request that was answered.
     last: Option<(i32, i32)>,
