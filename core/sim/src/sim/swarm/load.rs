@@ -15,6 +15,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
 
+use otterkeeper_node::internal::fit_buffers;
+
 use self::client::Client;
 use self::link::{Link, length_of};
 use self::port::Port;
@@ -23,7 +25,7 @@ use super::{Failure, Flow, Over, first_violation};
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::Flaw;
+use crate::config::{Flaw, SHORT_REQUEST_BYTES};
 use crate::flow::Limits;
 use crate::node::{NodeInput, NodeOutput, Note, View};
 use crate::sim::{LinkProfile, PacketBody, Property, Sim, SimSettings, place_of};
@@ -64,6 +66,8 @@ struct Host {
 struct Load {
     sim: Sim,
     rng: Rng,
+    /// The share of each member's memory budget, if there is one.
+    share: Option<u64>,
     limits: Limits,
     hosts: Vec<Host>,
     clients: Vec<Client>,
@@ -82,13 +86,25 @@ pub(super) fn run(
     let drawn = Workload::ALL[rng.below(Workload::ALL.len() as u64) as usize];
     let workload = wanted.unwrap_or(drawn);
     *plan += &format!(", then a cluster under load: {workload:?}");
-    let mut load = Load::new(seed, flaw, rng);
+    let mut load = Load::new(seed, flaw, workload, rng);
     let (Ok(()) | Err(Over)) = load.elect().and_then(|()| load.run(workload));
     first_violation(&load.sim)
 }
 
+/// The share of a memory budget, scaled. It is often the smallest that the workload fits into.
+fn draw_share(workload: Workload, rng: &mut Rng) -> Option<u64> {
+    let has_budget = rng.chance(match workload {
+        Workload::StalledReaders => 1_000,
+        // Only without a budget can enough writes be pending to saturate a link.
+        Workload::LargeWrites => 500,
+        _ => 850,
+    });
+    let mib = workload.least_share_mib() * [1, 1, 2, 5][rng.below(4) as usize];
+    has_budget.then_some(scaled(mib << 20) as u64)
+}
+
 /// Three or five members as shipped, in a data center.
-fn cluster(rng: &mut Rng) -> SimSettings {
+fn cluster(workload: Workload, share: Option<u64>, rng: &mut Rng) -> SimSettings {
     let mut config = SimSettings::as_shipped(if rng.chance(800) { 3 } else { 5 });
     config.log = false;
     config.link = LinkProfile::new(0, 1);
@@ -109,18 +125,32 @@ fn cluster(rng: &mut Rng) -> SimSettings {
     }
     node.request_bytes /= SCALE as u32;
     node.container_check = Span::from_ms(1_000);
+    match workload {
+        // The members then tolerate a stall that outlasts a session's lease.
+        Workload::Pipelines => node.election_min = Span::from_ms(1_500),
+        // Not scaled, because the node ignores the warning unless long requests are allowed.
+        Workload::LongRequest => node.request_bytes = SHORT_REQUEST_BYTES + 1,
+        _ => {}
+    }
+    node.derive_limits();
+    if let Some(share) = share {
+        fit_buffers(node, share);
+    }
     config
 }
 
 impl Load {
-    fn new(seed: u64, flaw: Option<Flaw>, mut rng: Rng) -> Self {
-        let mut sim = Sim::launch(cluster(&mut rng), seed);
+    fn new(seed: u64, flaw: Option<Flaw>, workload: Workload, mut rng: Rng) -> Self {
+        let share = draw_share(workload, &mut rng);
+        let mut sim = Sim::launch(cluster(workload, share, &mut rng), seed);
         sim.diverted = Some(Vec::new());
         if let Some(flaw) = flaw {
             sim.plant(flaw);
         }
         let unsent = scaled(rng.between(12, 20) << 20);
-        let mut limits = Limits::new(&sim.settings().node, unsent).with_flaw(flaw);
+        let mut limits = Limits::new(&sim.settings().node, unsent)
+            .within(share)
+            .with_flaw(flaw);
         limits.short /= SCALE;
         let bandwidth = per_tick(rng.between(60, 1_000) * 1_000_000);
         let host = |id| Host {
@@ -134,6 +164,7 @@ impl Load {
         let mut load = Self {
             sim,
             rng,
+            share,
             limits,
             hosts,
             clients: Vec::new(),
@@ -306,6 +337,11 @@ impl Load {
                 "a client's output",
                 host.port.largest_buffer() as u64,
                 (2 * limits.unsent + limits.step) as u64,
+            ),
+            (
+                "the output of all clients",
+                host.port.unsent() as u64,
+                self.share.unwrap_or(u64::MAX),
             ),
         ];
         if let Some((what, bytes, limit)) = held.into_iter().find(|(_, it, limit)| limit < it) {

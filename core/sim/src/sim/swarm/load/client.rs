@@ -10,7 +10,7 @@ use crate::base::time::{Span, Time};
 use crate::request::{CloseReason, Connect, Error, Request, Response};
 
 /// The shortest session timeout of a server.
-const TIMEOUT: Span = Span::from_ms(4_000);
+pub(super) const TIMEOUT: Span = Span::from_ms(4_000);
 /// The bytes that the buffers of both ends of a socket hold.
 const SOCKET_BYTES: usize = scaled(256 << 10);
 
@@ -19,11 +19,14 @@ pub(super) struct Client {
     pub(super) requests: VecDeque<Request>,
     /// The bytes that it reads in one tick. A client that reads nothing is promised nothing.
     pub(super) speed: usize,
+    /// Whether it pings. Some clients do not while they receive something.
+    pub(super) pings: bool,
     /// A request that it sends at intervals, the interval, and when it is due next.
     pub(super) repeats: Option<(Request, Span, Time)>,
     /// The bytes that the server has written and the client has not read.
     in_socket: usize,
-    session: Option<SessionId>,
+    pub(super) session: Option<SessionId>,
+    answered: u64,
     unanswered: usize,
     pub(super) events: usize,
     heard: Time,
@@ -45,9 +48,11 @@ impl Client {
         Self {
             requests: VecDeque::from([Request::Connect(connect)]),
             speed: usize::MAX,
+            pings: true,
             repeats: None,
             in_socket: 0,
             session: None,
+            answered: 0,
             unanswered: 1,
             events: 0,
             heard: now,
@@ -85,8 +90,12 @@ impl Client {
         self.in_socket += bytes;
     }
 
-    /// The server has made the reply to the oldest request.
-    pub(super) fn answered(&mut self, result: &Result<Response, Error>) {
+    /// The server has made the reply to the request with this number, counted from 1.
+    pub(super) fn answered(&mut self, number: u64, result: &Result<Response, Error>) {
+        self.answered += 1;
+        if number != self.answered {
+            self.complaint = Some(format!("got reply {number} out of order"));
+        }
         self.unanswered -= 1;
         match result {
             Ok(Response::Connected { session, .. }) => self.session = Some(*session),
@@ -129,7 +138,7 @@ impl Client {
             let request = request.clone();
             self.send([request]);
             self.sent = now;
-        } else if self.sent + Span(TIMEOUT.0 / 3) <= now && self.has_session() {
+        } else if self.sent + Span(TIMEOUT.0 / 3) <= now && self.has_session() && self.pings {
             self.send([Request::Ping]);
             self.sent = now;
         }

@@ -9,14 +9,15 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use otterkeeper_node::flow::{Allowance, Liveness, LongRequests, Paused, Pipelines, Unsent};
+use otterkeeper_node::internal::held_events;
 
-use super::client::Client;
+use super::client::{Client, TIMEOUT};
 use super::{TICK, WORK_PER_TICK};
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
 use crate::flow::{self, Limits, NAME_BYTES, Room, SendBuffer, Turn, Turns, Window, WriteLine};
 use crate::node::{Node, NodeInput, NodeOutput, View};
-use crate::request::{Op, Request, Response};
+use crate::request::{Identity, Op, Request, Response};
 
 /// The bytes of a request, reply or event beside its paths and data.
 const HEADER: usize = 32;
@@ -88,6 +89,16 @@ impl Port {
         self.inputs.push(NodeInput::ClientOpened { conn, address });
     }
 
+    /// The client has proved an identity, as with a TLS certificate.
+    pub(super) fn identify(&mut self, conn: ConnId, identity: Identity) {
+        self.inputs
+            .push(NodeInput::ClientIdentified { conn, identity });
+    }
+
+    pub(super) fn unsent(&self) -> usize {
+        self.conns.values().map(|it| it.buffer.unsent().len()).sum()
+    }
+
     pub(super) fn largest_buffer(&self) -> usize {
         let buffers = self.conns.values().map(|it| it.buffer.bytes.len());
         buffers.max().unwrap_or(0)
@@ -102,7 +113,7 @@ impl Port {
     ) -> (Vec<NodeInput>, usize) {
         let mut first = Vec::new();
         // Every connection reports below, so none needs waking.
-        self.allowance.enforce(view, now, |_| {});
+        self.allowance.enforce(held_events(view), now, |_| {});
         self.held_reads.hold(self.allowance.is_exceeded());
         self.turns.renew(|conn| first.push(conn));
         self.held_reads.renew(|conn| first.push(conn));
@@ -124,7 +135,7 @@ impl Port {
             work += self.write(id, now, view, client) + self.read(id, now, view, client);
         }
         if self.check_at <= now {
-            self.check_at = now + Liveness::EVERY;
+            self.check_at = now + Liveness::interval(TIMEOUT);
             self.check_paused(clients);
         }
         if !self.touched.is_empty() {
@@ -175,9 +186,9 @@ impl Port {
             let reply_bytes = flow::reply_bytes(request, view.machine().tree(), &self.limits);
             let written = write_bytes(request);
             let length = written.unwrap_or(HEADER);
-            if let Some(warning) = self.long_requests.receiving(length, &self.limits, || now) {
+            if self.long_requests.warns(length, &self.limits, || now) {
                 // The node sends its warning in a step before the one that has the request.
-                self.inputs.push(warning);
+                self.inputs.push(NodeInput::LongRequest);
                 break;
             }
             let weight = length.max(reply_bytes.unwrap_or(0));
@@ -200,8 +211,8 @@ impl Port {
             conn.asked_at.push_back(written.map(|_| now));
             self.write_bytes += written.unwrap_or(0) as u64;
             work += length;
-            let (conn, tag) = (id, 0);
-            let input = |request| NodeInput::client(conn, tag, request);
+            let tag = conn.window.asked();
+            let input = |request| input_of(id, tag, request);
             self.inputs.extend(client.requests.pop_front().map(input));
         }
         work
@@ -285,9 +296,9 @@ impl Port {
                 let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
                 (conn, now, output, work)
             }
-            NodeOutput::Notify { conn, .. } | NodeOutput::Hangup { conn, .. } => {
-                (conn, now, output, 0)
-            }
+            NodeOutput::ReadyReply { conn, .. }
+            | NodeOutput::Notify { conn, .. }
+            | NodeOutput::Hangup { conn, .. } => (conn, now, output, 0),
             _ => return 0,
         };
         if let Some(conn) = self.conns.get_mut(&id) {
@@ -302,7 +313,7 @@ impl Conn {
     fn encode(&mut self, now: Time, client: &mut Client, pipelines: &Pipelines) {
         while let Some((_, output)) = self.outputs.pop_front_if(|(due, _)| *due <= now) {
             let length = match output {
-                NodeOutput::Reply { reply, .. } => {
+                NodeOutput::Reply { tag, reply, .. } => {
                     let length = HEADER + reply.result.as_ref().map_or(0, |it| sizes_of(it).0);
                     self.window.answer(length);
                     if let Some(Some(since)) = self.asked_at.pop_front()
@@ -310,8 +321,14 @@ impl Conn {
                     {
                         pipelines.record_write(Duration::from_micros(now.since(since).0));
                     }
-                    client.answered(&reply.result);
+                    client.answered(tag, &reply.result);
                     length
+                }
+                NodeOutput::ReadyReply { tag, .. } => {
+                    self.window.answer(HEADER);
+                    self.asked_at.pop_front();
+                    client.answered(tag, &Ok(Response::Pong));
+                    HEADER
                 }
                 NodeOutput::Notify { event, .. } => {
                     client.events += 1;
@@ -324,6 +341,19 @@ impl Conn {
                 .bytes
                 .resize(self.buffer.bytes.len() + length, 0);
         }
+    }
+}
+
+/// A connection refuses an invalid path itself, and the node only keeps that reply in order.
+fn input_of(conn: ConnId, tag: u64, request: Request) -> NodeInput {
+    match request {
+        Request::Read(read) if !read.path.starts_with('/') => NodeInput::ReadyReply {
+            conn,
+            tag,
+            reply: Bytes::new(),
+            close: None,
+        },
+        request => NodeInput::client(conn, tag, request),
     }
 }
 

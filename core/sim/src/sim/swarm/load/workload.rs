@@ -8,15 +8,17 @@ use core::iter::repeat_n;
 
 use bytes::Bytes;
 
-use super::client::Client;
-use super::{Flow, Load, Over, per_tick, scaled};
+use super::client::{Client, TIMEOUT};
+use super::{Flow, Load, Over, TICK, WORK_PER_TICK, per_tick, scaled};
 use crate::base::id::{ConnId, NodeId};
 use crate::base::time::Span;
-use crate::request::{CreateMode, Op, Read, ReadKind, Request, WatchMode};
+use crate::request::{Acl, CreateMode, Identity, Op, Read, ReadKind, Request, WatchMode};
 use crate::sim::{Property, SimAction, place_of};
 
 /// The time in which every job is done.
 const PATIENCE: Span = Span::from_ms(30_000);
+/// The time in which a small write is done, whatever other clients do.
+const PROMPTLY: Span = Span::from_ms(200);
 /// The speed at which a follower 80 ms away must catch up, in bytes a second beyond the writes that go on.
 const CATCH_UP_SPEED: u64 = 16_000_000;
 
@@ -37,10 +39,19 @@ pub enum Workload {
     Watchers,
     /// A follower 80 ms away has missed more than the log holds, and writes go on.
     CatchUp,
+    /// All disks stall for longer than a lease while a deep pipeline waits, and another client
+    /// reads nothing.
+    Pipelines,
+    /// A herd reads a large value promptly, and then a crowd asks for it and reads nothing.
+    StalledReaders,
+    /// TTL znodes and containers are created at a high rate.
+    Churn,
+    /// A very long request stalls the leader for longer than an election timeout.
+    LongRequest,
 }
 
 impl Workload {
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 11] = [
         Self::LargeWrites,
         Self::WideParent,
         Self::CleanUp,
@@ -48,7 +59,25 @@ impl Workload {
         Self::Cache,
         Self::Watchers,
         Self::CatchUp,
+        Self::Pipelines,
+        Self::StalledReaders,
+        Self::Churn,
+        Self::LongRequest,
     ];
+
+    /// The smallest share of a memory budget, in MiB, under which this load harms no one.
+    pub(super) const fn least_share_mib(self) -> u64 {
+        match self {
+            // Its tree has up to 90 MB.
+            Self::CatchUp => 256,
+            // The watcher that stays 5 MB behind must fit into the allowance.
+            Self::Watchers => 32,
+            // A budget for such requests is large.
+            Self::LongRequest => 128,
+            // That of the smallest budget.
+            _ => 16,
+        }
+    }
 }
 
 fn value(bytes: u64) -> Option<Bytes> {
@@ -106,6 +135,10 @@ impl Load {
             Workload::Cache => self.cache(main),
             Workload::Watchers => self.watchers(main, at),
             Workload::CatchUp => self.catch_up(main, far.ok_or(Over)?),
+            Workload::Pipelines => self.pipelines(main, at),
+            Workload::StalledReaders => self.stalled_readers(main, at),
+            Workload::Churn => self.churn(main, at),
+            Workload::LongRequest => self.long_request(leader),
         }?;
         // Some harm shows late.
         self.pass(Span::from_ms(600))
@@ -134,10 +167,16 @@ impl Load {
         self.demand(PATIENCE, "a client has all its replies", is_done)
     }
 
-    /// Has this many new clients pipeline the same requests at the same moment.
-    fn ask_together(&mut self, clients: u64, at: NodeId, requests: &[Request]) -> Flow {
+    /// Connects clients, and waits until they have sessions.
+    fn open_many(&mut self, clients: u64, at: NodeId) -> Result<Vec<usize>, Over> {
         let crowd: Vec<usize> = (0..clients).map(|_| self.open(at)).collect();
         crowd.iter().try_for_each(|it| self.ask(*it, []))?;
+        Ok(crowd)
+    }
+
+    /// Has this many new clients pipeline the same requests at the same moment.
+    fn ask_together(&mut self, clients: u64, at: NodeId, requests: &[Request]) -> Flow {
+        let crowd = self.open_many(clients, at)?;
         for client in &crowd {
             self.clients[*client].send(requests.iter().cloned());
         }
@@ -207,6 +246,7 @@ impl Load {
             self.ask(watcher, [Request::AddWatch { path, mode, since }])?;
         }
         self.clients[steady].speed = per_tick(100 * EVENT_BYTES);
+        self.clients[steady].pings = false;
         self.clients[deaf].speed = 0;
         self.ask(main, repeat_n(set(&path, 0), 80))?;
         self.repeat(main, set(&path, 0), Span::from_ms(10));
@@ -217,6 +257,146 @@ impl Load {
             is_cut_off,
         )?;
         self.pass(Span::from_ms(6_000))
+    }
+
+    fn pipelines(&mut self, main: usize, at: NodeId) -> Flow {
+        // Each fills another window: requests, the share of deep pipelines, or bytes.
+        let shapes = [(0, 1_100, 200), (64, 100, 1_000), (0, 8, 900_000)];
+        let (others, writes, bytes) = shapes[self.rng.below(3) as usize];
+        self.ask(main, [persistent("/a", 0), persistent("/b", 100_000)])?;
+        self.create_own(main, at, "/own")?;
+        let deaf = self.open_many(1, at)?[0];
+        self.clients[deaf].speed = 0;
+        self.clients[deaf].send(repeat_n(read(ReadKind::Data, "/b", false), 200));
+        let expired_by = self.sim.now() + Span(TIMEOUT.0 / 3 * 4) + Span::from_ms(1_200);
+        // A lease starts with a report, and those go out every 500 ms.
+        let phase = Span::from_ms(self.rng.below(500));
+        self.pass(phase)?;
+        let others = self.open_many(others, at)?;
+        self.sim
+            .nodes()
+            .for_each(|id| self.sim.intervene(&SimAction::FreezeDisk(id)));
+        for other in &others {
+            self.clients[*other].send(repeat_n(set("/a", 0), 32));
+        }
+        self.ask(main, [Request::Ping])?;
+        let invalid = read(ReadKind::Exists, "no-slash", false);
+        self.clients[main].send([set("/own", 0), invalid]);
+        self.clients[main].send(repeat_n(set("/own", bytes), writes));
+        // Longer than a lease, and shorter than a client waits for a reply.
+        let stall = Span::from_ms(self.rng.between(2_200, 2_400));
+        self.pass(stall)?;
+        self.sim
+            .nodes()
+            .for_each(|id| self.sim.intervene(&SimAction::ThawDisk(id)));
+        self.ask(main, [])?;
+        others
+            .iter()
+            .try_for_each(|it| self.ask(*it, [Request::Close]))?;
+        let session = self.clients[deaf].session.ok_or(Over)?;
+        let has_expired = |load: &Self| {
+            let mut views = load.sim.views();
+            views.all(|view| view.machine().session(session).is_none())
+        };
+        let limit = expired_by.since(self.sim.now());
+        self.demand(limit, "a client that reads nothing expires", has_expired)
+    }
+
+    /// Gives a client an identity, and a znode that only this identity may change.
+    fn create_own(&mut self, client: usize, at: NodeId, path: &str) -> Flow {
+        let identity = Identity {
+            scheme: "x509".into(),
+            id: "CN=owner".into(),
+        };
+        self.hosts[place_of(at)]
+            .port
+            .identify(ConnId(client as u64), identity);
+        let mut own = create(path.into(), 0, CreateMode::Persistent);
+        if let Op::Create { acl, .. } = &mut own {
+            *acl = vec![Acl {
+                scheme: "auth".into(),
+                id: String::new(),
+                ..Acl::open()
+            }];
+        }
+        self.ask(client, [Request::Write(own)])
+    }
+
+    fn stalled_readers(&mut self, main: usize, at: NodeId) -> Flow {
+        let bytes = self.rng.between(500_000, 1_000_000);
+        self.ask(main, [persistent("/a", bytes)])?;
+        let get = read(ReadKind::Data, "/a", self.rng.chance(500));
+        let clients = self.rng.between(60, 100);
+        let crowd = self.open_many(clients, at)?;
+        for client in &crowd {
+            self.clients[*client].send([get.clone()]);
+        }
+        crowd.iter().try_for_each(|it| self.ask(*it, []))?;
+        for client in &crowd {
+            self.clients[*client].speed = 0;
+            self.clients[*client].send(repeat_n(get.clone(), 8));
+        }
+        self.pass(TICK)?;
+        self.clients[main].send([set("/a", bytes)]);
+        let is_done = |load: &Self| load.clients[main].is_done();
+        self.demand(PROMPTLY, "a write passes stalled readers", is_done)?;
+        self.ask(main, [get])?;
+        let is_closed = |load: &Self| crowd.iter().any(|it| !load.clients[*it].is_connected);
+        self.demand(
+            Span::from_ms(1_500),
+            "a stalled reader is closed",
+            is_closed,
+        )
+    }
+
+    fn churn(&mut self, main: usize, at: NodeId) -> Flow {
+        const EVERY: Span = Span::from_ms(50);
+        /// That makes 500 per second.
+        const BATCH: u64 = 25;
+        /// What is created in the time to live, the interval between checks and half a second.
+        const MOST_ZNODES: u64 = BATCH * (200 + 1_000 + 500) / EVERY.as_ms();
+        self.ask(main, [persistent("/a", 0)])?;
+        let other = self.open_many(1, at)?[0];
+        let containers = self.rng.below(8);
+        for batch in 0..50 {
+            let next = self.sim.now() + EVERY;
+            let mut ops = Vec::new();
+            for number in 0..BATCH {
+                // With long paths, a round of cleaning needs several slices.
+                let path = long_path(batch * BATCH + number, 4_000);
+                if number < containers {
+                    let child = format!("{path}/x");
+                    ops.push(create(path, 0, CreateMode::Container));
+                    ops.push(create(child.clone(), 0, CreateMode::Persistent));
+                    ops.push(Op::delete(child, -1));
+                } else {
+                    ops.push(create(path, 2_000, CreateMode::Ttl { ms: 200 }));
+                }
+            }
+            self.clients[main].send([Request::Multi(ops)]);
+            self.clients[other].send([set("/a", 0)]);
+            let is_done = |load: &Self| load.clients[other].is_done();
+            self.demand(PROMPTLY, "a write passes the cleanup", is_done)?;
+            self.pass(next.since(self.sim.now()))?;
+            let trees = self.sim.views().map(|view| view.machine().tree());
+            let znodes = trees.map(|tree| tree.expirable_count()).max().unwrap_or(0);
+            if znodes > MOST_ZNODES {
+                self.harm(format!("expired znodes pile up: {znodes} are left"));
+                return Err(Over);
+            }
+        }
+        self.ask(main, [])
+    }
+
+    fn long_request(&mut self, leader: NodeId) -> Flow {
+        let writer = self.open_many(1, leader)?[0];
+        let bytes = self.rng.between(9 << 20, 12 << 20);
+        self.clients[writer].send([persistent("/a", bytes)]);
+        self.pass(TICK)?;
+        // A real server needs this long to allocate and copy the longest requests.
+        let stall = Span::from_ms(self.rng.between(450, 700));
+        self.hosts[place_of(leader)].owed += WORK_PER_TICK * (stall.0 / TICK.0) as usize;
+        self.ask(writer, [])
     }
 
     fn catch_up(&mut self, main: usize, far: NodeId) -> Flow {
