@@ -1,10 +1,11 @@
 //! What only Otterkeeper's own crates need. This module is unstable: any release may change it.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 pub use otterkeeper_protocol::internal::remove_window;
 
-use crate::base::id::{Index, NodeId};
+use crate::base::id::{ConnId, Index, NodeId};
 pub use crate::config::budget::fit_buffers;
 use crate::node::View;
 pub use crate::node::admin::is_outcome_unknown;
@@ -29,6 +30,12 @@ pub fn paces_snapshots(view: View<'_>) -> bool {
 #[must_use]
 pub fn has_reserve(view: View<'_>) -> bool {
     view.has_reserve()
+}
+
+/// The bytes of the events that wait for a session's lease, by connection.
+#[must_use]
+pub const fn held_events(view: View<'_>) -> &BTreeMap<ConnId, usize> {
+    view.held_events()
 }
 
 /// The size of the tree that counts against the memory budget.

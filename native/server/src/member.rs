@@ -160,7 +160,7 @@ async fn serve(
         never = zookeeper.serve_words(&server.words) => match never {},
     };
     patience.set(true);
-    hub.set_limits(server.limits);
+    hub.set_limits(server.limits, peers.budget().enforced_share());
     peers.attach(hub.clone());
     warm_up::begin(&peers, &hub, server.ready_wait);
     spawn_local(http::config_acl::repair(hub.clone()));

@@ -102,8 +102,9 @@ const UNDER_LOAD: Hunts<Workload> = &[
     (Flaw::SnapshotPartPerRoundTrip, Workload::CatchUp, Property::FollowerCatchesUp),
     (Flaw::RepliesNotCounted, Workload::Cache, Property::MemoryWithinLimits),
     (Flaw::BusyReaderExpires, Workload::Watchers, Property::LoadHarmsNoOne),
-    (Flaw::NoTurns, Workload::Herd, Property::LoadHarmsNoOne),
+    (Flaw::NoTurns, Workload::Herd, Property::MemoryWithinLimits),
     (Flaw::SentBytesKept, Workload::Watchers, Property::MemoryWithinLimits),
+    (Flaw::WaitingClientExpires, Workload::Pipelines, Property::LoadHarmsNoOne),
 ];
 
 #[rustfmt::skip] // One line a bug.

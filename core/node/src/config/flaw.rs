@@ -288,6 +288,8 @@ bugs! {
     UnfitSuccessorChosen = "unfit-successor-chosen",
     /// An operator can add a voter whose memory budget is too small for the tree.
     SmallVoterAdmitted = "small-voter-admitted",
+    /// A client whose pings are stuck after a deep pipeline expires while it waits for the server.
+    WaitingClientExpires = "waiting-client-expires",
 }
 
 impl Flaw {

@@ -1,5 +1,6 @@
 //! What the page, metrics and checkers see of a node.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -345,6 +346,11 @@ impl<'a> View<'a> {
     #[must_use]
     pub fn held_outputs(&self) -> usize {
         self.node.clients.held_outputs()
+    }
+
+    /// The bytes of the events among them, by connection.
+    pub(crate) const fn held_events(self) -> &'a BTreeMap<ConnId, usize> {
+        self.node.clients.held_events()
     }
 
     /// Until when anything may be sent on a client connection; `None` if the node does not know the connection.

@@ -219,7 +219,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {
         // The events so far are of another cluster.
         gathered.last.clear();
-        failure = load::run(seed, sim.flaw, None, &mut plan);
+        failure = load::run(seed, sim.flaw, None, (&mut plan, &mut sent));
     }
     let is_short = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_scarcity);
     if failure.is_none() && is_short && options.checks && Rng::stream(seed, 21).chance(150) {
@@ -270,6 +270,7 @@ fn needs_scarcity(flaw: Flaw) -> bool {
 /// Whether a flaw shows only when a cluster is overloaded.
 fn needs_load(flaw: Flaw) -> bool {
     (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw)
+        || flaw == Flaw::WaitingClientExpires
 }
 
 /// Gives some members a version that supports only this level, unless the members change in this

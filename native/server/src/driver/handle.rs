@@ -425,11 +425,6 @@ impl NodeHandle {
         self.queue(conn, input);
     }
 
-    /// Says whether the members' disks have room for more data of clients.
-    pub(crate) fn set_room(&self, is_left: bool) {
-        self.notify(NodeInput::Room { is_left });
-    }
-
     /// Tells the node something in its next step, in order with the inputs of clients.
     pub(crate) fn notify(&self, notice: NodeInput) {
         self.0.queues.borrow_mut().clients.push(notice);

@@ -31,14 +31,12 @@ pub enum Part {
 /// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
 #[must_use]
 pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failure> {
+    let unused = (&mut String::new(), &mut InputKinds::default());
     match part {
         Part::Ordeal(kind) => simulate_ordeal(seed, kind, flaw),
-        Part::Load(workload) => load::run(seed, flaw, Some(workload), &mut String::new()),
+        Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
         Part::Life(episode) => simulate_episode(seed, episode, flaw),
-        Part::Scarcity(kind) => {
-            let unused = (&mut String::new(), &mut Default::default());
-            scarcity::run(seed, flaw, Some(kind), unused)
-        }
+        Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
     }
 }
 

@@ -15,7 +15,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
 
-use otterkeeper_node::internal::fit_buffers;
+use otterkeeper_node::internal::{InputKinds, fit_buffers};
 
 use self::client::Client;
 use self::link::{Link, length_of};
@@ -80,7 +80,7 @@ pub(super) fn run(
     seed: u64,
     flaw: Option<Flaw>,
     wanted: Option<Workload>,
-    plan: &mut String,
+    (plan, sent): (&mut String, &mut InputKinds),
 ) -> Option<Failure> {
     let mut rng = Rng::stream(seed, 18);
     let drawn = Workload::ALL[rng.below(Workload::ALL.len() as u64) as usize];
@@ -88,6 +88,7 @@ pub(super) fn run(
     *plan += &format!(", then a cluster under load: {workload:?}");
     let mut load = Load::new(seed, flaw, workload, rng);
     let (Ok(()) | Err(Over)) = load.elect().and_then(|()| load.run(workload));
+    sent.add(load.sim.sent);
     first_violation(&load.sim)
 }
 
@@ -135,6 +136,7 @@ fn cluster(workload: Workload, share: Option<u64>, rng: &mut Rng) -> SimSettings
     node.derive_limits();
     if let Some(share) = share {
         fit_buffers(node, share);
+        config.shares = Vec::from([share]);
     }
     config
 }

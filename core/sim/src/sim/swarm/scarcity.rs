@@ -14,7 +14,7 @@ use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::config::Flaw;
-use crate::node::View;
+use crate::node::{NodeInput, View};
 use crate::request::{CreateMode, Error, Op, Request};
 use crate::sim::world::machine::AMPLE_SHARE;
 use crate::sim::{CallEnd, ClientId, LinkProfile, Property, Sim, SimAction, SimSettings, place_of};
@@ -229,10 +229,30 @@ impl Run {
             let text = "a member does not name the voter that limits the tree".into();
             return self.fail(Property::AdviceWorks, text);
         }
+        self.end_new_session()?;
         // Its removal must lift the limit without another report.
         self.sim.reports.due = self.sim.now() + PATIENCE.times(2);
         self.set_voters(old)?;
         self.expect(create("/more", 2_000), None)
+    }
+
+    /// A full tree admits a new session, and an operator can end it.
+    fn end_new_session(&mut self) -> Flow {
+        let (client, node) = (ClientId(3), NodeId(1));
+        self.sim.intervene(&SimAction::OpenClient { client, node });
+        self.demand("a session opens", |sim| is_idle(sim, client))?;
+        let opened = self.sim.clients().find(|it| it.id == client);
+        let session = opened.ok_or(Over)?.session;
+        let end = NodeInput::EndSession {
+            tag: 0,
+            session,
+            at_once: false,
+        };
+        self.sim.notify(node, end);
+        let has_ended = |view: View<'_>| view.machine().session(session).is_none();
+        self.demand("the session ends", |sim| {
+            sim.node(node).is_some_and(has_ended)
+        })
     }
 
     /// Writes less than would make a snapshot due, and demands one on every member.
