@@ -252,7 +252,7 @@ mod tests {
         for (conn, mib) in [(1, 1), (2, 4), (3, 5)] {
             assert!(all.report(ConnId(conn), events(mib, 0), || at(0)));
         }
-        assert_eq!(closed(&mut all, at(9_000)), []);
+        assert!(closed(&mut all, at(9_000)).is_empty());
         // The largest backlog belongs to a client that reads.
         assert!(all.report(ConnId(3), events(6, 5), || at(9_000)));
         assert_eq!(closed(&mut all, at(9_000)), [2]);
@@ -266,7 +266,7 @@ mod tests {
         for (mib, ms) in [(11, 826), (20, 250), (100, 10)] {
             let mut all = allowance();
             assert!(all.report(ConnId(1), events(mib, 0), || at(0)));
-            assert_eq!(closed(&mut all, at(ms - 1)), []);
+            assert!(closed(&mut all, at(ms - 1)).is_empty());
             let deadline = all.deadline();
             assert_eq!(deadline.since(at(0)).as_ms(), ms);
             assert_eq!(closed(&mut all, deadline), [1]);
@@ -277,7 +277,7 @@ mod tests {
     fn one_reply_may_exceed_the_allowance() {
         let mut all = allowance();
         assert!(all.report(ConnId(1), reply(60), || at(0)));
-        assert_eq!(closed(&mut all, at(9_000)), []);
+        assert!(closed(&mut all, at(9_000)).is_empty());
         assert!(all.report(ConnId(2), reply(60), || at(9_000)));
         assert_eq!(closed(&mut all, at(9_000)), [1]);
     }

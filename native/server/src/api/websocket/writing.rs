@@ -108,8 +108,8 @@ impl Client {
         }
     }
 
-    /// Completes a step of writing. A backlog is written only under the session's lease, and a client counts as alive if it
-    /// makes room in a full socket.
+    /// Completes a step of writing. A backlog is written only under the session's lease, and a
+    /// client counts as alive if it makes room in a full socket.
     async fn complete(&mut self, write: Write) -> Result<(), End> {
         if !self.out.borrow().is_backlog {
             let attempt = poll_fn(|cx| write(Pin::new(&mut self.socket), cx));
