@@ -74,6 +74,8 @@ fn seeds() {
     for (name, count) in counts() {
         println!("  {count:>9} {}", name.replace('_', " "));
     }
+    let missing = Vec::from_iter(tally.sent.missing());
+    println!("  inputs that no seed sent: {missing:?}");
     if let Some(seed) = tally.failed.first()
         && let Some(case) = FailingRun::of_seed(*seed, &options)
     {
@@ -94,8 +96,10 @@ fn seeds() {
             assert_ne!(count, 0, "no seed reached: {}", name.replace('_', " "));
         }
     }
-    let missing = Vec::from_iter(tally.sent.missing().filter(|_| are_fixed));
-    assert!(missing.is_empty(), "no seed sent these inputs: {missing:?}");
+    assert!(
+        !are_fixed || missing.is_empty(),
+        "no seed sent these inputs: {missing:?}"
+    );
 }
 
 /// The sums over all runs.

@@ -32,12 +32,13 @@ macro_rules! kinds {
 kinds! {
     simulated:
         Peer, PeerLost, ClientOpened, Client, ClientGone, Touched, Written, Saved, SaveFailed,
-        Admin, CallerGone, EndSession, Identified, FoundingLevel, RaiseLevel, WrongClocks,
+        Admin, CallerGone, EndSession, FoundingLevel, RaiseLevel, WrongClocks,
         ZooKeeperClient, ClientIdentified, ReadyReply, ProbeLeader, DeferRepliesFrom, LongRequest,
         Provisional, Yield, PeerPromise, EarlierPromise, OldCopy, DiskSpace, MemoryShare, Damage,
         PeerReports;
     exempt:
         Plant => "only tests send it",
+        Identified => "random clients never send `reconfig`; the fuzzer sends this answer",
         Room => "kept for released programs; servers report `DiskSpace`",
         MemoryBudget => "kept for released programs; servers report `MemoryShare`",
         RewriteSnapshot => "kept for released programs; servers report `Damage`",

@@ -222,7 +222,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         failure = load::run(seed, sim.flaw, None, (&mut plan, &mut sent));
     }
     let is_short = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_scarcity);
-    if failure.is_none() && is_short && options.checks && Rng::stream(seed, 21).chance(150) {
+    if failure.is_none() && is_short && options.checks && Rng::stream(seed, 23).chance(150) {
         gathered.last.clear();
         failure = scarcity::run(seed, sim.flaw, None, (&mut plan, &mut sent));
     }

@@ -14,7 +14,7 @@ use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::config::Flaw;
-use crate::node::{NodeInput, View};
+use crate::node::View;
 use crate::request::{CreateMode, Error, Op, Request};
 use crate::sim::world::machine::AMPLE_SHARE;
 use crate::sim::{CallEnd, ClientId, LinkProfile, Property, Sim, SimAction, SimSettings, place_of};
@@ -243,12 +243,8 @@ impl Run {
         self.demand("a session opens", |sim| is_idle(sim, client))?;
         let opened = self.sim.clients().find(|it| it.id == client);
         let session = opened.ok_or(Over)?.session;
-        let end = NodeInput::EndSession {
-            tag: 0,
-            session,
-            at_once: false,
-        };
-        self.sim.notify(node, end);
+        self.sim.clients.get_mut(&client).ok_or(Over)?.ended = session;
+        self.sim.end_session(session, false);
         let has_ended = |view: View<'_>| view.machine().session(session).is_none();
         self.demand("the session ends", |sim| {
             sim.node(node).is_some_and(has_ended)

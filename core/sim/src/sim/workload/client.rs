@@ -103,6 +103,8 @@ pub(crate) struct Client {
     /// When the client sent the last request that a majority acknowledged. The session lives at least its
     /// timeout from then on.
     contact: Option<Since>,
+    /// The session that an operator has ended, which may therefore expire early.
+    pub(crate) ended: SessionId,
     /// The session timeout that the server granted.
     timeout: Span,
     last_tag: u64,
@@ -171,6 +173,7 @@ impl Client {
             conn: None,
             last_zxid: Index(0),
             contact: None,
+            ended: SessionId(0),
             timeout: Span(0),
             last_tag: 0,
             pending: VecDeque::new(),

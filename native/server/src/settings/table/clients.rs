@@ -64,7 +64,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Is("67108864"),
         purpose: "Maximum bytes of replies and events buffered for one client.",
         caution: "A client that falls further behind is disconnected but keeps its session. Its \
-                  largest reply does not count toward the limit.",
+                  largest reply does not count toward the limit. The memory budget limits the \
+                  sum for all clients.",
         value: Value::Size(&(0..=MAX_U32), |server, bytes| {
             server.limits.unsent_bytes = bytes as usize
         }),

@@ -108,7 +108,7 @@ impl Client {
                 let early = self.contact.is_some_and(|contact| {
                     context.clocks.is_sooner(contact, context.now, self.timeout)
                 });
-                if early && asked != SessionId(0) {
+                if early && asked != SessionId(0) && asked != self.ended {
                     let text = format!("session {asked} expired before its timeout");
                     return broken(Property::NoEarlyExpiry, text);
                 }
