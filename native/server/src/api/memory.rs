@@ -53,7 +53,7 @@ fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
     let message = format!(
         "{} watches and {} sessions use about {}, and the tree uses {}, of the {} that the memory \
          budget allows; nothing is refused for that: look for a leak with `otterkeeper cluster \
-         clients`, or give this member more memory and raise --memory-bytes",
+         sessions`, or give this member more memory and raise --memory-bytes",
         view.watches().len(),
         view.machine().session_count(),
         HumanBytes(clients),

@@ -169,9 +169,10 @@ impl Scrubber {
 
 fn found() -> node::Damage {
     let mut damage = node::Damage::default();
-    damage.data = Damage::is_repairing();
-    damage.metadata = Damage::Identity.is_open();
     damage.directory = Damage::Directory.is_open();
+    // If the directory goes during a pass, its files look damaged too.
+    damage.data = Damage::is_repairing() && !damage.directory;
+    damage.metadata = Damage::Identity.is_open() && !damage.directory;
     damage
 }
 
