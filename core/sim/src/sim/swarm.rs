@@ -33,6 +33,7 @@ use otterkeeper_node::internal::InputKinds;
 
 use self::ambush::Ambush;
 use self::heal::heal;
+use self::life::{Episode, simulate_episode};
 use self::ordeal::{Ordeal, OrdealKind};
 use self::reached::count;
 use super::hash::mix;
@@ -229,7 +230,13 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
     if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
         gathered.last.clear();
-        let life = simulate_life(seed, sim.flaw);
+        // A whole life almost never has a cluster that must yield to an older one.
+        let life = if Rng::stream(seed, 24).chance(100) {
+            let episode = Episode::LostFounder(Span::from_ms(6_000));
+            simulate_episode(seed, episode, sim.flaw)
+        } else {
+            simulate_life(seed, sim.flaw)
+        };
         plan += &format!(", then a new cluster{}", life.plan);
         sent.add(life.sent);
         failure = life.failure;

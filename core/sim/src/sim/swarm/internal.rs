@@ -35,7 +35,7 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
     match part {
         Part::Ordeal(kind) => simulate_ordeal(seed, kind, flaw),
         Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
-        Part::Life(episode) => simulate_episode(seed, episode, flaw),
+        Part::Life(episode) => simulate_episode(seed, episode, flaw).failure,
         Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
     }
 }

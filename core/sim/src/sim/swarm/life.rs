@@ -102,17 +102,14 @@ struct World {
 pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
     let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live();
-    for sim in world.clusters.values() {
-        world.outcome.sent.add(sim.sent);
-    }
-    world.outcome
+    world.end()
 }
 
 /// Runs a short life that consists of one episode.
-pub(super) fn simulate_episode(seed: u64, episode: Episode, flaw: Option<Flaw>) -> Option<Failure> {
+pub(super) fn simulate_episode(seed: u64, episode: Episode, flaw: Option<Flaw>) -> LifeOutcome {
     let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live_through(episode);
-    world.outcome.failure
+    world.end()
 }
 
 impl World {
@@ -146,6 +143,13 @@ impl World {
             },
             rng,
         }
+    }
+
+    fn end(mut self) -> LifeOutcome {
+        for sim in self.clusters.values() {
+            self.outcome.sent.add(sim.sent);
+        }
+        self.outcome
     }
 
     fn pass(&mut self, span: Span) -> Flow {
