@@ -230,7 +230,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
     if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
         gathered.last.clear();
-        // A whole life almost never has a cluster that must yield to an older one.
+        // In a whole life, only a rare sequence of events makes a cluster yield to an older one.
         let life = if Rng::stream(seed, 24).chance(100) {
             let episode = Episode::LostFounder(Span::from_ms(6_000));
             simulate_episode(seed, episode, sim.flaw)

@@ -146,10 +146,14 @@ impl World {
     }
 
     fn end(mut self) -> LifeOutcome {
+        self.count_inputs();
+        self.outcome
+    }
+
+    fn count_inputs(&mut self) {
         for sim in self.clusters.values() {
             self.outcome.sent.add(sim.sent);
         }
-        self.outcome
     }
 
     fn pass(&mut self, span: Span) -> Flow {

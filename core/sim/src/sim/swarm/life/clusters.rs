@@ -141,6 +141,7 @@ impl World {
             sim.judge();
         }
         self.report_violations();
+        self.count_inputs();
         let servers = &self.servers;
         self.clusters
             .retain(|id, _| servers.iter().any(|it| it.cluster() == Some(*id)));
