@@ -1,5 +1,5 @@
 //! The machine under a member, and the facts that its driver reports once a second, as a server's
-//! does. Members have machines only if [`SimSettings`](crate::sim::SimSettings) gives them memory.
+//! does. Members have machines only if [`SimSettings`] gives them memory.
 
 use alloc::format;
 use alloc::vec::Vec;
