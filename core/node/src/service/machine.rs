@@ -40,6 +40,7 @@ mod stored;
 mod transaction;
 
 pub use cleaning::Cursor;
+pub(crate) use cleaning::Slice;
 pub use imported::ImportedSession;
 pub use members::{Members, Pending};
 use transaction::Transaction;

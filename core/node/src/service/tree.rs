@@ -64,6 +64,8 @@ pub struct Tree {
     quotas: u64,
     /// Containers, and znodes with a time to live.
     expirables: Map<Owned>,
+    /// How many of them were ever added here. Members do not agree on this.
+    expirables_added: u64,
     /// The bytes of all paths and data.
     content_bytes: u64,
     /// The sum of the records' hashes.
@@ -90,6 +92,7 @@ impl Tree {
             acls: Acls::new(),
             quotas: 0,
             expirables: Map::new(),
+            expirables_added: 0,
             content_bytes: 0,
             digest: 0,
             hashed_bytes: 0,
@@ -452,6 +455,7 @@ impl Tree {
         if let Some(list) = self.list(facts.life()) {
             list.insert(Owned::new(facts.owner, record.path()));
             self.index_bytes += PER_INDEX_ENTRY + record.path().len() as u64;
+            self.expirables_added += u64::from(!matches!(facts.life(), Life::Ephemeral(_)));
         }
     }
 
@@ -483,6 +487,11 @@ impl Tree {
     #[must_use]
     pub const fn expirable_count(&self) -> u64 {
         self.expirables.len() as u64
+    }
+
+    /// Grows with each container or znode with a time to live. Only differences have a meaning.
+    pub(crate) const fn expirables_added(&self) -> u64 {
+        self.expirables_added
     }
 
     /// Containers and znodes with a time to live, from an owner and a path on.

@@ -6,7 +6,7 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::node::replica::Replica;
 use crate::service::command::LogCommand;
-use crate::service::machine::Cursor;
+use crate::service::machine::{Cursor, Slice};
 
 /// Znodes looked at in one step, and so the most that one entry removes.
 const SLICE: usize = 1_000;
@@ -17,18 +17,34 @@ const PAUSE: Span = Span::from_ms(10);
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Cleaning {
     due: Time,
-    from: Option<Cursor>,
-    /// The entry of the previous slice in this round.
+    round: Option<Round>,
+}
+
+/// A pass over all expirable znodes that needs more than one slice.
+#[derive(Clone, Debug)]
+struct Round {
+    from: Cursor,
+    /// The entry of the previous slice.
     proposed: Option<Index>,
+    /// The round is outrun once `Tree::expirables_added` reaches this. Looking at two znodes allows
+    /// clients to add one, so every round ends.
+    outrun_at: u64,
+}
+
+impl Round {
+    fn is_outrun(&self, replica: &Replica) -> bool {
+        replica.machine.tree().expirables_added() >= self.outrun_at
+    }
+
+    /// One slice at a time leaves room for clients, unless they create znodes faster than that.
+    fn waits_for_entry(&self, replica: &Replica) -> bool {
+        self.proposed.is_some_and(|it| replica.applied.index < it) && !self.is_outrun(replica)
+    }
 }
 
 impl Cleaning {
     pub(in crate::node) const fn new(due: Time) -> Self {
-        Self {
-            due,
-            from: None,
-            proposed: None,
-        }
+        Self { due, round: None }
     }
 
     /// When the leader looks at the next slice. A leader that may not propose yet sets no timer: the event that allows
@@ -37,55 +53,56 @@ impl Cleaning {
         let machine = &replica.machine;
         // ZooKeeper removes the expired znodes that a mirror has.
         let has_work = machine.tree().expirable_count() != 0 && !machine.is_mirror();
-        if replica.serves_as_leader() && has_work && !self.waits_for_entry(replica) {
+        let waits = |round: &Round| round.waits_for_entry(replica);
+        if replica.serves_as_leader() && has_work && !self.round.as_ref().is_some_and(waits) {
             self.due.max(replica.now)
         } else {
             Time::NEVER
         }
     }
 
-    /// One slice at a time leaves room for clients. But deep pipelines can create more than a slice
-    /// per commit, so the next one is also due once they have added half a slice of entries.
-    fn waits_for_entry(&self, replica: &Replica) -> bool {
-        self.proposed.is_some_and(|index| {
-            replica.applied.index < index
-                && replica.raft.last().index.0 < index.0 + SLICE as u64 / 2
-        })
+    /// Looks at the next slice if it is time, and at more for as long as clients are ahead.
+    pub(in crate::node) fn step(&mut self, replica: &mut Replica) {
+        while replica.now >= self.deadline(replica) {
+            self.clean_slice(replica);
+            if !self.round.as_ref().is_some_and(|it| it.is_outrun(replica)) {
+                break;
+            }
+        }
     }
 
-    /// Looks at the next slice, if it is time.
-    pub(in crate::node) fn step(&mut self, replica: &mut Replica) {
-        if replica.now < self.deadline(replica) {
-            return;
-        }
+    fn clean_slice(&mut self, replica: &mut Replica) {
         // The leader's clock decides, because the log's timestamps may run ahead of it.
         let mut now = replica.raft.date();
         if replica.config.has(Flaw::EndsByAnotherClock) {
             now += Span::from_ms(1_000);
         }
-        let from = self.from.clone();
+        let from = self.round.as_ref().map(|round| round.from.clone());
         let mut limits = (SLICE, replica.own_bytes());
         if replica.config.has(Flaw::CleanUpUnbounded) {
             limits.1 = usize::MAX;
         }
-        let (znodes, next) = replica.machine.expired_within(from, limits, now.as_ms());
+        let Slice { znodes, seen, next } =
+            replica.machine.expired_within(from, limits, now.as_ms());
         let found = !znodes.is_empty();
-        self.proposed = None;
-        self.due = replica.now + PAUSE;
         if found && !replica.propose(&LogCommand::Clean { znodes }) {
             // Skipping the slice would let a busy leader fall behind for good.
+            self.due = replica.now + PAUSE;
             return;
         }
-        if next.is_none() {
-            self.due = replica.now + replica.config.container_check;
-        } else if found {
-            self.proposed = Some(replica.raft.last().index);
-            self.due = replica.now;
-        }
-        if replica.config.has(Flaw::CleansOnce) && found {
-            self.due = Time::NEVER;
-        }
-        self.from = next;
+        let added = replica.machine.tree().expirables_added();
+        let outrun_at = self.round.as_ref().map_or(added, |round| round.outrun_at);
+        self.round = next.map(|from| Round {
+            from,
+            proposed: found.then(|| replica.raft.last().index),
+            outrun_at: outrun_at + seen.div_ceil(2),
+        });
+        self.due = match &self.round {
+            _ if found && replica.config.has(Flaw::CleansOnce) => Time::NEVER,
+            None => replica.now + replica.config.container_check,
+            Some(round) if found || round.is_outrun(replica) => replica.now,
+            Some(_) => replica.now + PAUSE,
+        };
     }
 }
 
@@ -95,8 +112,9 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::node::NodeInput;
+    use crate::base::id::ConnId;
     use crate::node::tests::{Alone, op, read, write};
+    use crate::node::{NodeInput, NodeOutput};
     use crate::request::{ReadKind, Request};
 
     fn expirables(alone: &Alone) -> u64 {
@@ -115,27 +133,46 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_slice_waits_for_the_previous_one_unless_clients_outrun_it() {
+    /// A leader with twenty slices of expired znodes, at the time of its first check.
+    fn with_backlog() -> (Alone, ConnId, Time) {
         let mut alone = Alone::with(|config| config.container_check = Span::from_ms(2_000));
         let (conn, ..) = alone.open();
-        let creates = (0..4 * SLICE).map(|it| op(&format!("create -t 1 /{it}")));
-        alone.ask(conn, Request::Multi(creates.collect())).unwrap();
+        alone.ask(conn, batch("a", 20 * SLICE)).unwrap();
+        let due = alone.node.cleaning.due;
+        (alone, conn, due)
+    }
+
+    fn batch(name: &str, znodes: usize) -> Request {
+        let creates = (0..znodes).map(|it| op(&format!("create -t 1 /{name}{it}")));
+        Request::Multi(creates.collect())
+    }
+
+    #[test]
+    fn a_slice_waits_for_the_previous_one() {
+        let (mut alone, conn, mut now) = with_backlog();
         let before = alone.zxid().0;
-        let mut now = alone.node.cleaning.due;
         // These steps never report a write as durable, so nothing is applied.
-        let mut entries_after = |writes: u64| {
-            let inputs = (0..writes).map(|tag| NodeInput::client(conn, tag, write("set /0 x")));
-            alone.node.handle(now, inputs, &mut Vec::new());
-            for _ in 0..5 {
-                now += PAUSE;
-                alone.node.handle(now, [], &mut Vec::new());
-            }
-            alone.node.replica.raft.last().index.0 - before
-        };
-        assert_eq!(entries_after(0), 1);
-        assert_eq!(entries_after(499), 1 + 499);
-        assert_eq!(entries_after(1), 1 + 500 + 1);
+        for tag in 0..600 {
+            let set = NodeInput::client(conn, tag, write("set /a0 x"));
+            alone.node.handle(now, [set], &mut Vec::new());
+            now += Span::from_ms(1);
+        }
+        assert_eq!(alone.node.replica.raft.last().index.0 - before, 600 + 1);
+    }
+
+    #[test]
+    fn cleaning_goes_twice_as_fast_as_large_transactions_create() {
+        let (mut alone, conn, now) = with_backlog();
+        let mut outputs = Vec::new();
+        let create = NodeInput::client(conn, 0, batch("b", 4 * SLICE));
+        alone.node.handle(now, [create], &mut outputs);
+        let before = alone.node.replica.raft.last().index.0;
+        let synced = outputs.iter().filter_map(|output| match output {
+            NodeOutput::Write { id, .. } => Some(NodeInput::Written(*id)),
+            _ => None,
+        });
+        alone.node.handle(now, synced, &mut Vec::new());
+        assert_eq!(alone.node.replica.raft.last().index.0 - before, 8);
     }
 
     #[test]

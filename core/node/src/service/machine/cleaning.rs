@@ -20,6 +20,16 @@ pub struct Cursor {
     path: String,
 }
 
+/// What one step of such a walk has found.
+pub(crate) struct Slice {
+    /// The expired znodes.
+    pub(crate) znodes: Vec<ExpiredZnode>,
+    /// How many znodes it looked at.
+    pub(crate) seen: u64,
+    /// Where to continue; `None` after the last znode.
+    pub(crate) next: Option<Cursor>,
+}
+
 impl Machine {
     /// Looks at up to `many` containers and znodes with a time to live. Returns the expired ones, and the
     /// position at which to go on; `None` after the last znode.
@@ -30,7 +40,8 @@ impl Machine {
         many: usize,
         now_ms: u64,
     ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
-        self.expired_within(from, (many, usize::MAX), now_ms)
+        let slice = self.expired_within(from, (many, usize::MAX), now_ms);
+        (slice.znodes, slice.next)
     }
 
     /// As `expired_znodes`, but stops before the expired znodes need more than `limit_bytes` in a command. The first one
@@ -40,19 +51,20 @@ impl Machine {
         from: Option<Cursor>,
         (many, limit_bytes): (usize, usize),
         now_ms: u64,
-    ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
+    ) -> Slice {
         let key = from.as_ref().map_or(Key::least(0), |cursor| Key {
             first: cursor.owner.0,
             rest: cursor.path.as_bytes(),
         });
         let mut expirables = self.tree.expirables(key).peekable();
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let (mut found, mut bytes, mut seen) = (Vec::new(), 0, 0);
         for _ in 0..many {
             let cost = |path: &str| path.len() + BESIDE_PATH;
             let fits = |it: &&Owned| found.is_empty() || bytes + cost(it.path()) <= limit_bytes;
             let Some(owned) = expirables.next_if(fits) else {
                 break;
             };
+            seen += 1;
             let znode = self.tree.get(owned.path());
             if let Some(expired) = znode.and_then(|znode| if_expired(znode, now_ms)) {
                 bytes += cost(&expired.path);
@@ -63,7 +75,11 @@ impl Machine {
             owner: owned.owner(),
             path: owned.path().into(),
         });
-        (found, next)
+        Slice {
+            znodes: found,
+            seen,
+            next,
+        }
     }
 }
 
