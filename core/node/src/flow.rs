@@ -14,7 +14,7 @@ mod write_line;
 
 use alloc::vec::Vec;
 
-pub use self::allowance::{Allowance, Unsent};
+pub use self::allowance::{Allowance, Subject, Unsent};
 pub use self::link_queue::{LinkQueue, is_bulk};
 pub use self::long_requests::LongRequests;
 pub use self::pause::{Liveness, Paused};

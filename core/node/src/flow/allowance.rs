@@ -1,14 +1,17 @@
 //! One allowance for the output that all clients of a member have yet to take.
 //!
 //! Right after a reply is written, a prompt reader looks the same as a stalled one. So a client
-//! gets a moment to read before it is closed, and meanwhile no read may add to the excess.
+//! gets a moment to read before it is closed. Meanwhile its large reads wait, and so do those of a
+//! herd that asks for the same znodes.
 // See docs/design-rules.md#memory-budget.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Limits;
+use crate::base::hash;
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
+use crate::request::Request;
 
 /// How long output may wait if the allowance is only just exceeded.
 const GRACE: Span = Span::from_ms(1_000);
@@ -28,6 +31,32 @@ pub struct Unsent {
     pub longest_reply: usize,
     /// The bytes that the socket has taken since the last report.
     pub taken: usize,
+}
+
+/// Identifies the znodes that a read asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Subject(u64);
+
+impl Subject {
+    /// The subject of a read of one znode.
+    #[must_use]
+    pub fn of_path(path: &str) -> Self {
+        Self(hash::of_bytes(path.as_bytes()))
+    }
+
+    /// The subject of any read.
+    #[must_use]
+    pub fn of(request: &Request) -> Self {
+        match request {
+            Request::Read(read) | Request::Latest(read) => Self::of_path(&read.path),
+            Request::List(list) => Self::of_path(&list.path),
+            Request::MultiRead(reads) => {
+                let hashes = reads.iter().map(|read| Self::of_path(&read.path).0);
+                Self(hashes.fold(0, u64::wrapping_add))
+            }
+            _ => Self(0),
+        }
+    }
 }
 
 /// Where output waits.
@@ -56,6 +85,8 @@ pub struct Allowance {
     total: usize,
     /// The longest reply of each backlog. The longest of all is free, so any znode can be read.
     replies: BTreeSet<(usize, Key)>,
+    /// What each connection's last large read asked for.
+    subjects: BTreeMap<ConnId, Subject>,
     /// Connections that must close, and have not yet.
     closing: BTreeSet<ConnId>,
     /// The bytes that were dropped with connections lately, less those that readers have taken.
@@ -74,6 +105,7 @@ impl Allowance {
             backlogs: BTreeMap::new(),
             total: 0,
             replies: BTreeSet::new(),
+            subjects: BTreeMap::new(),
             closing: BTreeSet::new(),
             dropped: 0,
             dropped_at: Time(0),
@@ -98,11 +130,33 @@ impl Allowance {
     pub fn forget(&mut self, conn: ConnId) {
         self.remove((Place::Buffer, conn));
         self.remove((Place::Node, conn));
+        self.subjects.remove(&conn);
         self.closing.remove(&conn);
     }
 
-    /// Whether the allowance is exceeded. Reads that would add to a backlog then wait, and the
-    /// driver must call [`Self::enforce`] after each report.
+    /// Whether a read that may leave a backlog must wait while the allowance is exceeded: it must
+    /// if the connection has a backlog, or if the same reply is already unsent to another. Building
+    /// a copy for each client of a herd would leave no choice but to close prompt readers.
+    #[must_use]
+    pub fn holds_back(&mut self, conn: ConnId, subject: Subject) -> bool {
+        if self.limit.is_none() {
+            return false;
+        }
+        let shares = |(_, other): &Key| self.subjects.get(other) == Some(&subject);
+        let waits = self.is_exceeded()
+            && (self.backlogs.contains_key(&(Place::Buffer, conn))
+                || self
+                    .replies
+                    .iter()
+                    .any(|(bytes, it)| *bytes > 0 && shares(it)));
+        if !waits {
+            self.subjects.insert(conn, subject);
+        }
+        waits
+    }
+
+    /// Whether the allowance is exceeded. The driver must then call [`Self::enforce`] after each
+    /// report.
     #[must_use]
     pub fn is_exceeded(&self) -> bool {
         self.limit.is_some_and(|limit| self.used() > limit)
@@ -280,6 +334,22 @@ mod tests {
         assert!(closed(&mut all, at(9_000)).is_empty());
         assert!(all.report(ConnId(2), reply(60), || at(9_000)));
         assert_eq!(closed(&mut all, at(9_000)), [1]);
+    }
+
+    #[test]
+    fn only_a_laggard_and_its_herd_are_held_back() {
+        let (mut all, [a, b]) = (allowance(), ["/a", "/b"].map(Subject::of_path));
+        for conn in [ConnId(1), ConnId(2), ConnId(3)] {
+            assert!(!all.holds_back(conn, a));
+            assert!(all.report(conn, reply(6), || at(0)));
+        }
+        assert!(all.holds_back(ConnId(1), b), "it has a backlog");
+        assert!(all.holds_back(ConnId(4), a), "it belongs to the herd");
+        assert!(!all.holds_back(ConnId(4), b));
+        assert!(all.report(ConnId(3), reply(0), || at(0)));
+        assert!(!all.holds_back(ConnId(1), a), "the allowance is met");
+        (1..=4).for_each(|conn| all.forget(ConnId(conn)));
+        assert!(all.subjects.is_empty());
     }
 
     #[test]

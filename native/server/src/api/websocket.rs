@@ -32,7 +32,7 @@ use std::sync::Arc;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use futures_util::{FutureExt, SinkExt, StreamExt};
 use otterkeeper_node::base::id::{ConnId, Index};
-use otterkeeper_node::flow::Unsent;
+use otterkeeper_node::flow::{Subject, Unsent};
 use otterkeeper_node::request::{CloseReason, Identity, NodeRequest, Request};
 use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::wire::json::{self, JsonError};
@@ -221,7 +221,7 @@ struct Held {
 #[derive(Clone, Copy)]
 enum Wait {
     /// For the turn of a read whose reply has this many bytes.
-    Turn(usize),
+    Turn(usize, Subject),
     /// For room for a write of this length.
     Room(usize),
 }
@@ -363,7 +363,9 @@ impl Client {
         cx: &Context<'_>,
     ) -> Poll<()> {
         let may_pass = match wait {
-            Some(Wait::Turn(bytes)) => hub.takes_read(&out.window, out.bytes, bytes, cx.waker()),
+            Some(Wait::Turn(bytes, subject)) => {
+                hub.takes_read((id, &out.window, out.bytes), bytes, || subject, cx.waker())
+            }
             Some(Wait::Room(length)) => hub.takes_write(id, length),
             None => false,
         };
@@ -494,7 +496,7 @@ impl Client {
         }
         let is_write = access == Access::Write;
         let wait = match reply_bytes {
-            Some(bytes) if large <= bytes => Some(Wait::Turn(bytes)),
+            Some(bytes) if large <= bytes => Some(Wait::Turn(bytes, Subject::of(&request))),
             _ => (is_write && large <= length).then_some(Wait::Room(length)),
         };
         match (paths::complaint(&request), wait) {

@@ -6,10 +6,10 @@ use std::rc::Rc;
 
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::base::time::Time;
-use otterkeeper_node::flow::{self, Limits, Room, Turn, Unsent, Window};
+use otterkeeper_node::flow::{self, Limits, Room, Subject, Turn, Unsent, Window};
 use otterkeeper_node::internal::held_events;
 use otterkeeper_node::node::NodeInput;
-use otterkeeper_node::request::{NodeRequest, Request};
+use otterkeeper_node::request::Request;
 
 use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};
@@ -47,18 +47,6 @@ impl NodeHandle {
         self.with_view(|view| flow::reply_bytes(request, view.machine().tree(), &self.flow()))
     }
 
-    /// Like [`Self::reply_bytes`], for any request that a node takes.
-    pub(crate) fn any_reply_bytes(&self, request: &NodeRequest) -> Option<usize> {
-        match request {
-            NodeRequest::Standard(request) => self.reply_bytes(request),
-            NodeRequest::Read(queries) => {
-                let reads = queries.parts().iter().map(|query| query.unfiltered());
-                self.reply_bytes(&Request::MultiRead(reads.collect()))
-            }
-            _ => None,
-        }
-    }
-
     /// The turns that connections take for large pieces of work, weighed in bytes.
     pub(crate) fn turns(&self) -> &Rc<Turns> {
         &self.0.turns
@@ -68,13 +56,15 @@ impl NodeHandle {
     /// `bytes` now. If not, `waker` is woken when it is worth asking again.
     pub(crate) fn takes_read(
         &self,
-        window: &Window,
-        unsent: usize,
+        (conn, window, unsent): (ConnId, &Window, usize),
         bytes: usize,
+        subject: impl FnOnce() -> Subject,
         waker: &Waker,
     ) -> bool {
         let limits = window.limits();
-        if window.may_back_up(bytes, unsent) && self.0.allowance.borrow().is_exceeded() {
+        if window.may_back_up(bytes, unsent)
+            && self.0.allowance.borrow_mut().holds_back(conn, subject())
+        {
             self.0.held_reads.hold(true);
             return self.0.held_reads.take(bytes.max(limits.socket), waker);
         }

@@ -21,6 +21,7 @@ use std::time::Instant;
 
 use bytes::{Buf, Bytes, BytesMut};
 use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::flow::Subject;
 use otterkeeper_node::node::{CloseReason, NodeInput};
 use otterkeeper_node::request::{Identity, NodeRequest, Request};
 use tokio::io::AsyncReadExt;
@@ -354,7 +355,7 @@ impl Connection {
                         .result
                         .as_ref()
                         .map_or(0, |(data, _)| data.map_or(0, <[u8]>::len));
-                    let has_turn = self.has_turn(bytes, waker);
+                    let has_turn = self.has_turn(id, bytes, || Subject::of_path(path), waker);
                     if has_turn {
                         self.out.borrow_mut().answer_data(xid, &reply);
                     }
@@ -482,19 +483,35 @@ impl Connection {
     }
 
     /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
-    fn has_turn(&self, reply_bytes: usize, waker: &Waker) -> bool {
+    fn has_turn(
+        &self,
+        id: ConnId,
+        reply_bytes: usize,
+        subject: impl FnOnce() -> Subject,
+        waker: &Waker,
+    ) -> bool {
         let out = self.out.borrow();
-        let unsent = out.buffer.unsent().len();
-        self.server
-            .hub
-            .takes_read(&out.window, unsent, reply_bytes, waker)
+        let reader = (id, &out.window, out.buffer.unsent().len());
+        let hub = &self.server.hub;
+        hub.takes_read(reader, reply_bytes, subject, waker)
     }
 
     /// Passes a request to the node, or holds it. Returns whether it was passed on.
     fn pass_on(&mut self, id: ConnId, ask: Ask, waker: &Waker) -> bool {
         let hub = &self.server.hub;
-        let reply_bytes = hub.any_reply_bytes(&ask.request);
-        if !self.has_turn(reply_bytes.unwrap_or(0), waker)
+        let unfiltered;
+        let request = match &ask.request {
+            NodeRequest::Standard(request) => request,
+            NodeRequest::Read(queries) => {
+                let reads = queries.parts().iter().map(|query| query.unfiltered());
+                unfiltered = Request::MultiRead(reads.collect());
+                &unfiltered
+            }
+            // No other request has a long reply.
+            _ => &Request::Ping,
+        };
+        let reply_bytes = hub.reply_bytes(request);
+        if !self.has_turn(id, reply_bytes.unwrap_or(0), || Subject::of(request), waker)
             || ask.is_write && !hub.takes_write(id, ask.length)
         {
             self.held = Some(Box::new(ask));

@@ -8,7 +8,9 @@ use core::mem;
 use core::time::Duration;
 
 use bytes::Bytes;
-use otterkeeper_node::flow::{Allowance, Liveness, LongRequests, Paused, Pipelines, Unsent};
+use otterkeeper_node::flow::{
+    Allowance, Liveness, LongRequests, Paused, Pipelines, Subject, Unsent,
+};
 use otterkeeper_node::internal::held_events;
 
 use super::client::{Client, TIMEOUT};
@@ -194,7 +196,9 @@ impl Port {
             let weight = length.max(reply_bytes.unwrap_or(0));
             let bytes = reply_bytes.unwrap_or(0);
             let unsent = conn.buffer.unsent().len();
-            if conn.window.may_back_up(bytes, unsent) && self.allowance.is_exceeded() {
+            if conn.window.may_back_up(bytes, unsent)
+                && self.allowance.holds_back(id, Subject::of(request))
+            {
                 self.held_reads.hold(true);
                 let weight = bytes.max(self.limits.socket);
                 conn.waits_for_turn = !self.held_reads.take(weight, id, || id);

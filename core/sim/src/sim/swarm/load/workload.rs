@@ -324,9 +324,10 @@ impl Load {
 
     fn stalled_readers(&mut self, main: usize, at: NodeId) -> Flow {
         let bytes = self.rng.between(500_000, 1_000_000);
-        self.ask(main, [persistent("/a", bytes)])?;
+        self.ask(main, [persistent("/a", bytes), persistent("/b", 100_000)])?;
         let get = read(ReadKind::Data, "/a", self.rng.chance(500));
         let clients = self.rng.between(60, 100);
+        let bystander = self.open_many(1, at)?[0];
         let crowd = self.open_many(clients, at)?;
         for client in &crowd {
             self.clients[*client].send([get.clone()]);
@@ -338,8 +339,11 @@ impl Load {
         }
         self.pass(TICK)?;
         self.clients[main].send([set("/a", bytes)]);
+        self.clients[bystander].send([read(ReadKind::Data, "/b", false)]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.demand(PROMPTLY, "a write passes stalled readers", is_done)?;
+        let is_done = |load: &Self| load.clients[bystander].is_done();
+        self.demand(PROMPTLY, "a large read passes stalled readers", is_done)?;
         self.ask(main, [get])?;
         let is_closed = |load: &Self| crowd.iter().any(|it| !load.clients[*it].is_connected);
         self.demand(
