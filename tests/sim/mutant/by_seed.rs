@@ -2,8 +2,8 @@
 //! caught here has to show in many seeds. A bug that needs a rare situation is hunted in only the
 //! part of a run that makes that situation.
 //!
-//! `OTTERKEEPER_MUTANTS`, a list of names with commas, hunts only those bugs, even rare ones, and
-//! `all` hunts every bug. `OTTERKEEPER_SAMPLE=40` prints how many of 40 seeds catch each.
+//! `OTTERKEEPER_MUTANTS`, a list of names with commas, hunts only those bugs, in whole seeds too,
+//! and `all` hunts every bug. `OTTERKEEPER_SAMPLE=40` prints how many of 40 seeds catch each.
 
 use std::env;
 
@@ -232,10 +232,10 @@ fn the_swarm_catches_the_bugs_without_a_story() {
 #[test]
 fn the_swarm_catches_many_bugs_that_have_a_story() {
     let mut left = Flaw::ALL.to_vec();
-    left.retain(|bug| !must_catch(*bug) && is_asked_for(*bug).unwrap_or(!RARE.contains(bug)));
+    left.retain(|bug| is_asked_for(*bug).unwrap_or(!must_catch(*bug) && !RARE.contains(bug)));
     if env::var_os("OTTERKEEPER_MUTANTS").is_some() {
         left.retain(|bug| hunt(*bug, |seed| catch_in_swarm(seed, *bug)).is_none());
-        println!("only their stories catch these bugs: {left:?}");
+        println!("no whole seed catches these bugs: {left:?}");
         return;
     }
     // All bugs meet a seed before any meets the next, so that the hardest cost no time.
