@@ -81,7 +81,7 @@ impl Cluster {
     fn ask(&mut self, request: Request) -> Response {
         self.inboxes[0].push(NodeInput::client(CLIENT, 0, request));
         self.run_until(|it| it.response.is_some());
-        self.response.take().unwrap()
+        self.response.take().expect("the loop waited for it")
     }
 
     /// Runs each node when it has inputs or its deadline is due.
@@ -91,7 +91,7 @@ impl Cluster {
             if self.inboxes.iter().all(Vec::is_empty) {
                 // A real driver sleeps until then, or until an input arrives.
                 let deadlines = self.nodes.iter().map(Node::deadline);
-                self.now = self.now.max(deadlines.min().unwrap());
+                self.now = self.now.max(deadlines.min().expect("there are nodes"));
             }
             assert!(self.now < limit, "no progress in 5 s");
             for at in 0..3 {

@@ -3,6 +3,8 @@
 
 #![allow(deprecated)]
 
+mod peers;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

@@ -7,7 +7,9 @@
 pub mod api;
 mod compat;
 pub mod driver;
+mod life;
 pub mod member;
+mod membership;
 pub mod migration;
 pub mod net;
 pub mod os;

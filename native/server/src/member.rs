@@ -36,6 +36,7 @@ use crate::api::zookeeper::Monitor;
 use crate::driver::budget::{self, Budget};
 use crate::driver::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
+use crate::membership;
 use crate::migration::follower::Follower;
 use crate::os::open_files::{self, Purpose};
 use crate::os::service_manager;
@@ -148,10 +149,10 @@ async fn serve(
     let cluster = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        formed = peers.formed() => formed.map_err(|why| anyhow!(why))?,
+        formed = peers.life().formed() => formed.map_err(|why| anyhow!(why))?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
-    let reopen = || Store::open(&server.data, &peers.identity(), &patience);
+    let reopen = || Store::open(&server.data, &peers.life().identity(), &patience);
     let store = store.map_or_else(reopen, Ok).with_context(unusable)?;
     let (driver, hub) = tokio::select! {
         biased;
@@ -161,7 +162,8 @@ async fn serve(
     };
     patience.set(true);
     hub.set_limits(server.limits, peers.budget().enforced_share());
-    peers.attach(hub.clone());
+    membership::watch_over(&peers, &hub);
+    peers.life().attach(hub.clone());
     warm_up::begin(&peers, &hub, server.ready_wait);
     spawn_local(http::config_acl::repair(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));
@@ -229,8 +231,8 @@ async fn start_node(
     peers: &Peers,
 ) -> anyhow::Result<(Driver<Disk, Links>, NodeHandle)> {
     let mut config = server.node.clone();
-    config.replica = peers.identity().replica.number();
-    config.members = peers.life(|life, _| life.founding_members());
+    config.replica = peers.life().identity().replica.number();
+    config.members = peers.life().look(|life, _| life.founding_members());
     let mut flight_bytes = server.flight_bytes;
     peers.budget().fit(&mut config, &mut flight_bytes);
     let mut clock = Clock::start();
@@ -258,7 +260,7 @@ async fn start_node(
     if !server.scrub_interval.is_zero() {
         let scrubber = Scrubber {
             machine,
-            peers: peers.clone(),
+            life: peers.life().clone(),
             log,
             reported: Cell::default(),
         };
@@ -288,7 +290,7 @@ async fn drive(
     let refused = tokio::select! {
         biased;
         () = stopped => None,
-        sentence = peers.refused() => Some(sentence),
+        sentence = peers.life().refused() => Some(sentence),
         ended = &mut driving => {
             let panicked = "the driver panicked; this is a bug, please report it";
             let Err(sentence) = ended.context(panicked)?;

@@ -8,82 +8,64 @@
 //! The first frame each way is a handshake. All further frames are messages in the binary encoding of the
 //! core. A full queue drops messages and reports that to the node, which repeats what is needed.
 //!
-//! **Founding and joining.** The core's lifecycle decides who is greeted, admitted and added.
-//! `lifecycle` drives it.
-//!
-//! **Recognition.** Anything that can reach this port can claim to be a member. `credentials` tells members from others,
-//! if the settings give them something to prove.
-//!
-//! **Reports.** `health` carries what members say about their clocks, disks and memory. The node
-//! decides what follows.
-//!
-//! **Moving.** The lifecycle chooses between a member's address in the configuration and the one in
-//! the peer list. `relocation` brings the configuration up to date.
+//! `admission` asks the lifecycle whether a peer may connect, and `credentials` tells members from
+//! others, if the settings give them something to prove. `roster` and `addresses` choose whom to
+//! dial, and where. `reports` and `question` carry what members say beside their nodes' messages.
 
-mod distance;
+mod addresses;
+mod admission;
+mod contact;
 mod greeting;
-mod health;
-mod lifecycle;
 mod link;
-mod membership;
 mod question;
+mod reports;
+mod roster;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod wire;
 
-use core::cell::{Cell, OnceCell, RefCell};
+use core::cell::{Cell, OnceCell, Ref, RefCell};
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::time::Instant;
 
-use otterkeeper_api::take_over::Switch;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::flow::{Limits, is_bulk};
 #[doc(hidden)]
 pub use otterkeeper_node::lifecycle::KEEP_ONE_CLUSTER;
-use otterkeeper_node::lifecycle::{Input, Intent, Lifecycle, Process, Settings, Uid};
+use otterkeeper_node::lifecycle::{Addresses, Input, Process, Uid};
 use otterkeeper_node::members::{Configuration, Member as Configured};
-use otterkeeper_node::node::View;
 use otterkeeper_node::wire::message::PeerMessage;
-use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
-pub(crate) use self::lifecycle::Importer;
+use self::addresses::Said;
+pub(crate) use self::addresses::own_address;
+pub(crate) use self::contact::Contact;
 pub use self::link::frame_limits;
-use self::membership::relocation::Said;
-pub(crate) use self::membership::relocation::own_address;
-pub(crate) use self::question::NotAsked;
-use self::question::{Answerer, Questions, Suspicion};
+use self::question::{Answerer, Questions};
+pub(crate) use self::question::{NotAsked, Suspicion};
 use self::wire::compression::Compressor;
 pub(crate) use self::wire::credentials::{Channel, NONCE};
 use self::wire::lane::{Lane, LaneKind};
 use self::wire::last_append::LastAppend;
 pub(crate) use self::wire::traffic::LinkView;
 use self::wire::traffic::Traffic;
+use crate::driver::Transport;
 use crate::driver::budget::Budget;
-use crate::driver::{NodeHandle, Transport};
+use crate::life::{Importer, Life, Network};
 use crate::net::transport::Gate;
-use crate::os::clock::Clock;
-use crate::storage::identity::{DataDir, Identity, random};
+use crate::storage::identity::DataDir;
 use crate::storage::record::Started;
 use crate::telemetry::log_limit::Warnings;
+use crate::telemetry::members::ChangeLog;
 
 /// This member's connections to its peers. Clones share them; they stay on the driver's thread.
 #[derive(Clone)]
 pub struct Peers(Rc<Shared>);
 
 struct Shared {
-    life: RefCell<Lifecycle>,
-    clock: Clock,
-    importer: RefCell<Option<Importer>>,
-    /// Present once this process has begun a take-over, with its report once that is complete.
-    switch: RefCell<Option<Option<Switch>>>,
-    /// The file that holds the lifecycle's record, as it is on disk.
-    identity: RefCell<Identity>,
-    data: DataDir,
-    /// HOST:PORT of all members in the settings, this one included.
-    listed: BTreeMap<NodeId, String>,
+    life: Life,
     /// What this member says of its addresses.
     said: RefCell<Said>,
     /// This process, as another one may claim to be the same member.
@@ -96,17 +78,10 @@ struct Shared {
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
     /// The configuration that the node applied last.
     members: RefCell<Configuration>,
-    /// The last configuration whose differences from the one before were logged.
-    logged: RefCell<Configuration>,
+    changes: ChangeLog,
     encoded: LastAppend,
     /// What this member says when others ask. Absent before its HTTP port is served.
     answerer: OnceCell<Answerer>,
-    /// The node that receives the messages. Absent until the cluster has been formed.
-    hub: RefCell<Option<NodeHandle>>,
-    /// Why this member cannot go on, for the operator.
-    refused: OnceCell<String>,
-    /// Notified when the node can start, or `refused` is set.
-    news: Notify,
 }
 
 struct Peer {
@@ -133,105 +108,50 @@ struct Peer {
     budget: Cell<Budget>,
     /// Its last report of bad data, and when that came.
     suspicion: Cell<Option<(Suspicion, Instant)>>,
-    /// Seconds without both connections.
-    silent: Cell<u32>,
-    /// Whether the loss of the peer is in the log of this member.
-    is_reported: Cell<bool>,
     /// Whether the peer has been dropped, so that dialling ends.
     gone: Cell<bool>,
 }
 
 impl Peers {
-    /// Creates the connections of the member that `identity` describes; `dial` starts them.
-    /// `members` holds the HOST:PORT of every member, this one included, or only this one if it
-    /// `joins` a cluster that exists. `clients` is the HOST:PORT for ZooKeeper's clients, or empty.
-    #[must_use]
-    pub fn new(
-        identity: Identity,
-        data: DataDir,
-        members: &BTreeMap<NodeId, String>,
-        joins: bool,
-        clients: String,
-    ) -> Self {
-        let settings = Settings {
-            listed: members.clone(),
-            address: own_address(identity.node, members),
-            clients,
-            joins,
-            ..Settings::offline(identity.node)
-        };
-        let read = identity
-            .record(data.path())
-            .and_then(|record| Ok((Some(record), random()?)));
-        let failure = read.as_ref().err().map(ToString::to_string);
-        let (record, entropy) = read.unwrap_or_default();
-        let life = Lifecycle::start(
-            settings,
-            Intent::Serve,
-            record,
-            entropy,
-            Clock::start().now(),
-        );
-        let peers = Self::of(
-            Started {
-                life,
-                identity,
-                fill: None,
-            },
-            data,
-            Gate::open(),
-            None,
-        );
-        if let Some(sentence) = failure {
-            peers.stop_refused(sentence);
-        }
-        peers
-    }
-
+    /// The connections of a server that has just started; `dial` opens them.
     pub(crate) fn of(
-        Started { life, identity, .. }: Started,
+        started: Started,
         data: DataDir,
         gate: Rc<Gate>,
         importer: Option<Importer>,
     ) -> Self {
-        let members = life.settings().listed.clone();
-        let known = identity.contacts.iter().chain(&members);
-        let listed = |id| members.get(id).map_or("", String::as_str);
+        let (settings, identity) = (started.life.settings(), &started.identity);
+        let known = identity.contacts.iter().chain(&settings.listed);
+        let listed = |id| settings.listed.get(id).map_or("", String::as_str);
         let peers = known
             .filter(|(id, _)| **id != identity.node)
             .map(|(id, address)| (*id, Peer::new(address, listed(id))))
             .collect();
-        Self(Rc::new(Shared {
-            said: RefCell::new(Said::new(life.settings(), &identity)),
-            life: RefCell::new(life),
-            clock: Clock::start(),
-            importer: RefCell::new(importer),
-            switch: RefCell::default(),
+        let said = Said::new(settings, identity);
+        Self(Rc::new_cyclic(|network: &Weak<Shared>| Shared {
+            life: Life::new(started, data, importer, network.clone()),
+            said: RefCell::new(said),
             peers: RefCell::new(peers),
-            identity: RefCell::new(identity),
-            data,
-            listed: members,
             process: RefCell::default(),
             warnings: Warnings::default(),
             budget: Cell::default(),
             is_warming_up: Cell::default(),
             gate,
             members: RefCell::default(),
-            logged: RefCell::default(),
+            changes: ChangeLog::default(),
             encoded: LastAppend::default(),
             answerer: OnceCell::new(),
-            hub: RefCell::default(),
-            refused: OnceCell::new(),
-            news: Notify::new(),
         }))
     }
 
-    pub(crate) fn identity(&self) -> Identity {
-        self.0.identity.borrow().clone()
+    /// The server whose connections these are.
+    pub(crate) fn life(&self) -> &Life {
+        &self.0.life
     }
 
-    pub(crate) fn data(&self) -> &DataDir {
-        &self.0.data
+    /// The configuration that the node applied last.
+    pub(crate) fn members(&self) -> Ref<'_, Configuration> {
+        self.0.members.borrow()
     }
 
     /// As `addresses`, but where administrators reach the members.
@@ -261,52 +181,11 @@ impl Peers {
         peer.map_or_else(|| member.address.clone(), |peer| peer.reached_at())
     }
 
-    /// The id of the cluster that this member belongs to.
-    #[must_use]
-    pub fn cluster(&self) -> Option<String> {
-        let identity = self.0.identity.borrow();
-        identity
-            .cluster
-            .as_ref()
-            .map(|cluster| cluster.id.to_string())
-    }
-
-    /// Waits until the cluster refuses this member, and returns the reason.
-    pub async fn refused(&self) -> String {
-        loop {
-            if let Some(sentence) = self.0.refused.get() {
-                return sentence.clone();
-            }
-            self.0.news.notified().await;
-        }
-    }
-
-    /// Sets the node that receives the messages.
-    pub fn attach(&self, hub: NodeHandle) {
-        spawn_local(self.clone().keep_addresses(hub.clone()));
-        spawn_local(self.clone().exchange_reports(hub.clone()));
-        if self.0.life.borrow().settings().auto_join.is_none() {
-            spawn_local(self.clone().advise_on_growth(hub.clone()));
-        }
-        self.0.hub.replace(Some(hub));
-        self.tell(Input::Booted);
-    }
-
     /// Number of peers that are connected by both connections.
     #[must_use]
     pub fn reached(&self) -> usize {
         let peers = self.0.peers.borrow();
         peers.values().filter(|peer| peer.is_up()).count()
-    }
-
-    /// The node that receives the messages, once the cluster has been formed.
-    pub(crate) fn node(&self) -> Option<NodeHandle> {
-        self.0.hub.borrow().clone()
-    }
-
-    /// Looks at the node; `None` until the cluster has been formed.
-    pub(crate) fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> Option<R> {
-        Some(self.node()?.with_view(look))
     }
 
     /// Whether this member has just started, and is still waiting for links to other voters.
@@ -316,7 +195,7 @@ impl Peers {
 
     /// The number of this member.
     pub(crate) fn own_id(&self) -> NodeId {
-        self.0.identity.borrow().node
+        self.life().id()
     }
 
     /// How connections to other members are protected.
@@ -327,14 +206,23 @@ impl Peers {
     fn peer(&self, id: NodeId) -> Option<Rc<Peer>> {
         self.0.peers.borrow().get(&id).cloned()
     }
+}
 
-    fn is_stopping(&self) -> bool {
-        self.0.refused.get().is_some()
+impl Network for Shared {
+    fn greet(self: Rc<Self>, number: u64, to: NodeId, address: String) {
+        let peers = Peers(self);
+        spawn_local(async move {
+            let reply = peers.greet(to, &address).await;
+            peers.life().tell(Input::Reply { number, reply });
+        });
     }
 
-    fn stop_refused(&self, sentence: String) {
-        self.0.refused.get_or_init(|| sentence);
-        self.0.news.notify_one();
+    fn reach(self: Rc<Self>, members: &Addresses) {
+        Peers(self).reach_all(members);
+    }
+
+    fn disconnect(&self) {
+        self.peers.borrow().values().for_each(|it| it.disconnect());
     }
 }
 
@@ -365,7 +253,7 @@ impl Transport for Links {
         }
         let plain = shared.encoded.encode(message);
         let queued = lane.push(Frame::Binary(self.compressor.compress(message, plain)));
-        if !queued && let Some(hub) = &*shared.hub.borrow() {
+        if !queued && let Some(hub) = shared.life.node() {
             hub.peer_lost(to);
         }
         queued
@@ -398,8 +286,6 @@ impl Peer {
             lacks_room: Cell::default(),
             budget: Cell::default(),
             suspicion: Cell::default(),
-            silent: Cell::default(),
-            is_reported: Cell::default(),
             traffic: Traffic::default(),
             questions: Questions::default(),
             lanes: [limits.control_queue, limits.bulk_queue].map(Lane::new),

@@ -9,4 +9,5 @@ pub(crate) mod flight_recorder;
 pub(crate) mod incidents;
 pub(crate) mod log_limit;
 pub(crate) mod logging;
+pub(crate) mod members;
 pub(crate) mod zookeeper_metrics;

@@ -70,7 +70,9 @@ pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
     loop {
         samples.tick().await;
         let now_ms = ms_since_1970(SystemTime::now());
-        figures.borrow_mut().sample(peers.node().as_ref(), now_ms);
+        figures
+            .borrow_mut()
+            .sample(peers.life().node().as_ref(), now_ms);
     }
 }
 
@@ -87,7 +89,7 @@ async fn answer(
         Ok(Question::Plain(filter)) => clients::own_plain(&peers, filter).await,
         Ok(Question::Watches(filter)) => clients::own_watches(&peers, filter).await,
         Ok(Question::Transfer(to)) => {
-            let Some(node) = peers.node() else {
+            let Some(node) = peers.life().node() else {
                 return Value::Null;
             };
             let to = to.map(NodeId::of_server);

@@ -4,6 +4,7 @@ use otterkeeper_api::status::Warning;
 
 use super::memory;
 use crate::driver::backup;
+use crate::membership;
 use crate::peer::Peers;
 use crate::security::Security;
 use crate::telemetry::certificate_expiry;
@@ -28,9 +29,9 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
         warnings.extend(damage.warning().map(of_kind(kind)));
     }
     let budget = peers.budget();
-    peers.life(|life, node| {
+    peers.life().look(|life, node| {
         warnings.extend(node.and_then(|node| memory::warning(budget, node)));
-        let distance = node.and_then(|node| peers.distance_warning(node));
+        let distance = node.and_then(|node| membership::distance_warning(peers, node));
         warnings.extend(distance.map(of_kind("distance")));
         warnings.extend(life.twin_alarm().map(of_kind("twin")));
         let risk = node.and_then(|node| life.founding_risk(node));
@@ -39,10 +40,10 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
         warnings.extend(life.late_write_alarm().map(of_kind(Warning::LATE_WRITE)));
     });
     // The leader speaks for all members, but a server with the leader's own number greets only the others.
-    let leader = peers.with_view(|view| view.leader()).flatten();
-    let mut applicants = peers.applicants();
+    let leader = peers.life().with_view(|view| view.leader()).flatten();
+    let mut applicants = membership::applicants(peers);
     applicants.retain(|it| [Some(peers.own_id()), Some(it.member.id)].contains(&leader));
-    let advice = applicants.iter().map(|it| peers.advice_on(it));
+    let advice = applicants.iter().map(|it| membership::advice_on(peers, it));
     warnings.extend(advice.map(of_kind("waiting_server")));
     warnings
 }

@@ -15,8 +15,8 @@ use tokio::time::{sleep, timeout};
 
 use super::facts::Machine;
 use crate::driver::disk::LogInspector;
+use crate::life::Life;
 use crate::os;
-use crate::peer::Peers;
 use crate::storage::files::create_directory;
 use crate::storage::markers;
 use crate::storage::scrub::{self, DamagedSegment};
@@ -28,7 +28,7 @@ const POLL_EVERY: Duration = Duration::from_millis(20);
 
 pub(super) struct Scrubber {
     pub(super) machine: Rc<Machine>,
-    pub(super) peers: Peers,
+    pub(super) life: Life,
     pub(super) log: LogInspector,
     pub(super) reported: Cell<node::Damage>,
 }
@@ -38,7 +38,7 @@ impl Scrubber {
         loop {
             sleep(pause).await;
             if self.has_directory() {
-                self.peers.mend_identity();
+                self.life.mend_identity();
                 self.check_markers();
                 self.check_log(pause).await;
                 self.check_snapshot().await;
@@ -57,7 +57,7 @@ impl Scrubber {
     }
 
     fn has_directory(&self) -> bool {
-        let is_gone = !self.peers.data().is_in_place();
+        let is_gone = !self.life.data().is_in_place();
         let sentence = || format!("the data directory {} is gone", self.machine.data.display());
         Damage::Directory.set(is_gone.then(sentence));
         !is_gone
@@ -65,7 +65,7 @@ impl Scrubber {
 
     fn check_markers(&self) {
         let mend = |life: &Lifecycle| markers::mend(&self.machine.data, life.record().history()?);
-        if let Some((name, outcome)) = self.peers.life(|life, _| mend(life)) {
+        if let Some((name, outcome)) = self.life.look(|life, _| mend(life)) {
             Damage::Identity.found(&format!("the file {name} cannot be read"));
             if outcome.is_ok() {
                 Damage::Identity.repaired();

@@ -11,8 +11,9 @@ use otterkeeper_node::lifecycle::{Intent, Report, Settings, ZooKeeperFiles};
 use otterkeeper_node::node::Inheritance;
 
 use super::{check, stray_data};
+use crate::life::Importer;
 use crate::migration::local_files::{Directories, Survey};
-use crate::peer::{Importer, own_address};
+use crate::peer::own_address;
 use crate::settings::{Predecessor, Setup};
 use crate::storage::record;
 

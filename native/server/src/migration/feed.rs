@@ -28,7 +28,9 @@ pub(super) struct Feed {
 }
 
 pub(super) fn task_of(peers: &Peers) -> Task {
-    peers.life(|life, node| node.map_or(Task::Wait, |node| life.task(node)))
+    peers
+        .life()
+        .look(|life, node| node.map_or(Task::Wait, |node| life.task(node)))
 }
 
 fn stopping<T>(_: T) -> io::Error {
@@ -67,21 +69,24 @@ impl Feed {
     /// Tells the lifecycle, and returns the next task.
     pub(super) fn observe(&self, observation: Observation) -> io::Result<Task> {
         self.ask(|peers| {
-            peers.tell(Input::ZooKeeper(observation));
+            peers.life().tell(Input::ZooKeeper(observation));
             task_of(peers)
         })
     }
 
     pub(super) fn state(&self) -> io::Result<(Index, Machine)> {
-        let state =
-            self.ask(|peers| peers.with_view(|view| (view.applied(), view.machine().clone())))?;
+        let state = self.ask(|peers| {
+            peers
+                .life()
+                .with_view(|view| (view.applied(), view.machine().clone()))
+        })?;
         state.ok_or_else(|| stopping(()))
     }
 
     fn submit(&self, request: Mirror) -> io::Result<Result<(), String>> {
         let (sender, outcome) = mpsc::channel();
         self.ask(|peers| {
-            if let Some(hub) = peers.node() {
+            if let Some(hub) = peers.life().node() {
                 spawn_local(async move { sender.send(hub.admin(Admin::Mirror(request)).await) });
             }
         })?;

@@ -35,17 +35,17 @@ impl Peers {
         let Hello {
             greeting, budget, ..
         } = hello.map_err(|why| why.explain(address))?;
-        self.life(|life, node| life.vet(&greeting, node))?;
+        self.life().look(|life, node| life.vet(&greeting, node))?;
         let member = Member {
             node: id,
             replica: greeting.replica.number().into(),
             clients: greeting.clients,
         };
-        Ok((member, self.effective(budget).enforced_share()))
+        Ok((member, self.life().effective(budget).enforced_share()))
     }
 
     /// Exchanges handshakes with the server at `address`, which must be member `id`.
-    pub(super) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
+    pub(crate) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
         Ok(self.exchange_hellos(id, address).await?.greeting)
     }
 

@@ -22,7 +22,7 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::membership::relocation::Said;
+use super::addresses::Said;
 use super::wire::compression::decompress;
 use super::wire::credentials::{Channel, End, NONCE};
 use super::wire::handshake::{Handshake, Hello, receive_handshake, send_handshake};
@@ -59,7 +59,7 @@ impl Peers {
                 self.dial_peer(*id, peer);
             }
         }
-        spawn_local(self.clone().keep_ticking());
+        spawn_local(self.life().clone().keep_ticking());
     }
 
     pub(super) fn dial_peer(&self, id: NodeId, peer: &Rc<Peer>) {
@@ -97,8 +97,8 @@ impl Peers {
         let hello = match handshake {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
-                self.tell(Input::Greeted(hello.greeting.clone()));
-                if self.is_stopping() {
+                self.life().tell(Input::Greeted(hello.greeting.clone()));
+                if self.life().is_stopping() {
                     return;
                 }
                 let answer = self.hello(hello.from, "", hello.lane, proof);
@@ -118,8 +118,7 @@ impl Peers {
                 // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
                 // learn of it.
                 let peer_was_empty = hello.cluster.is_none();
-                let stale =
-                    we_were_empty && peer_was_empty && self.0.identity.borrow().cluster.is_some();
+                let stale = we_were_empty && peer_was_empty && self.life().cluster().is_some();
                 if sent.is_some() && !stale {
                     self.carry(&hello, socket).await;
                 }
@@ -141,14 +140,15 @@ impl Peers {
 
     fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
         let sentence = format!("refused member {peer}: {sentence}");
-        match self.is_joining() {
+        match self.life().is_joining() {
             true => tracing::debug!("{sentence}"),
             false => self.0.warnings.warn(&sentence),
         }
     }
 
     fn next_address(&self, to: NodeId, peer: &Peer, failures: usize) -> String {
-        self.life(|life, node| life.address_to_dial(to, peer.address_to_dial(failures), node))
+        self.life()
+            .look(|life, node| life.address_to_dial(to, peer.address_to_dial(failures), node))
     }
 
     async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
@@ -156,7 +156,10 @@ impl Peers {
         while !peer.gone.get() {
             self.started().await;
             let address = self.next_address(to, &peer, failures);
-            if self.life(|life, node| life.holds_back_from(to, node)) {
+            if self
+                .life()
+                .look(|life, node| life.holds_back_from(to, node))
+            {
                 sleep(BACK_OFF.0).await;
                 continue;
             }
@@ -184,7 +187,11 @@ impl Peers {
             sleep(SILENCE_LIMIT).await;
             let now = peer.lane(lane);
             let is_silent = !now.up.get() && now.link.get() == before;
-            if !is_silent || self.life(|life, _| life.cluster().is_none() || life.is_old_copy()) {
+            if !is_silent
+                || self
+                    .life()
+                    .look(|life, _| life.cluster().is_none() || life.is_old_copy())
+            {
                 continue;
             }
             let address = self.next_address(to, &peer, failures);
@@ -243,7 +250,7 @@ impl Peers {
             },
             // A refusal proves nothing about its sender, so none stops this member.
             Handshake::Refused { sentence, .. } => {
-                match self.is_joining() {
+                match self.life().is_joining() {
                     true => tracing::debug!(peer = %to, "refused by the peer: {sentence}"),
                     false => self
                         .0
@@ -303,8 +310,7 @@ impl Peers {
     /// process, and its log decides which peers are accepted.
     async fn started(&self) {
         let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;
-        let is_waiting =
-            || self.0.identity.borrow().cluster.is_some() && self.0.hub.borrow().is_none();
+        let is_waiting = || self.life().cluster().is_some() && self.life().node().is_none();
         while is_waiting() && tokio::time::Instant::now() < until {
             sleep(START_POLL).await;
         }
@@ -333,7 +339,7 @@ impl Peers {
         peer.questions.are_answered.set(hello.answers);
         let is_control = matches!(hello.lane, LaneKind::Control);
         if is_control {
-            self.tell(Input::Linked {
+            self.life().tell(Input::Linked {
                 peer: from,
                 promise: hello.promise,
             });
@@ -347,7 +353,7 @@ impl Peers {
             LaneKind::Bulk => Bytes::new(),
         };
         // Closing the link to a leader that is busy with a large entry would cause an election.
-        let stall = || match &*self.0.hub.borrow() {
+        let stall = || match self.life().node() {
             Some(hub) => Duration::from_micros(hub.with_view(|view| view.expected_stall()).0),
             None => Duration::ZERO,
         };
@@ -364,9 +370,9 @@ impl Peers {
             peer.questions.drop_all();
         }
         if is_control && !lane.up.get() {
-            self.tell(Input::Unlinked(from));
+            self.life().tell(Input::Unlinked(from));
         }
-        if let Some(hub) = &*self.0.hub.borrow() {
+        if let Some(hub) = self.life().node() {
             hub.peer_lost(from);
         }
     }
@@ -391,7 +397,7 @@ impl Peers {
             match frame {
                 Frame::Binary(bytes) => match decode(bytes) {
                     Ok(message) => {
-                        if let Some(hub) = &*self.0.hub.borrow() {
+                        if let Some(hub) = self.life().node() {
                             hub.receive(from, message);
                         }
                     }

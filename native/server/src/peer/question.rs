@@ -37,11 +37,11 @@ enum Words {
 
 /// A member repeats this every second while it has anything to report. It expects no answer.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub(super) struct Suspicion {
+pub(crate) struct Suspicion {
     /// Whether the sender's own state does not match its digest.
-    pub(super) is_corrupt: bool,
+    pub(crate) is_corrupt: bool,
     /// The index of the receiver's snapshot that the sender has rejected.
-    pub(super) rejected: Option<u64>,
+    pub(crate) rejected: Option<u64>,
 }
 
 impl Suspicion {

@@ -7,7 +7,7 @@ use std::path::Path;
 use futures_util::StreamExt;
 use otterkeeper_node::base::id::{Index, LogId, Term};
 use otterkeeper_node::base::time::Time;
-use otterkeeper_node::members::{Member as Configured, MemberRole};
+use otterkeeper_node::lifecycle::Lifecycle;
 use otterkeeper_node::raft::message::{Entry, Message as RaftMessage, Payload};
 use otterkeeper_node::wire;
 use tokio::net::TcpListener;
@@ -21,7 +21,7 @@ use super::*;
 use crate::net::stream::Stream;
 
 /// Listeners for `count` members, and their addresses.
-async fn listeners(count: u64) -> (Vec<TcpListener>, BTreeMap<NodeId, String>) {
+pub(crate) async fn listeners(count: u64) -> (Vec<TcpListener>, BTreeMap<NodeId, String>) {
     let mut bound = Vec::new();
     let mut members = BTreeMap::new();
     for id in 1..=count {
@@ -32,7 +32,7 @@ async fn listeners(count: u64) -> (Vec<TcpListener>, BTreeMap<NodeId, String>) {
     (bound, members)
 }
 
-fn member(
+pub(crate) fn member(
     path: &Path,
     id: u64,
     listener: TcpListener,
@@ -89,7 +89,10 @@ fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let unknown = member(&scratch.path().join("unknown"), 3, listener, &members);
         let is_noted = async {
-            while all[..2].iter().any(|peers| peers.applicants().is_empty()) {
+            while all[..2]
+                .iter()
+                .any(|peers| peers.life().look(Lifecycle::applicants).is_empty())
+            {
                 sleep(Duration::from_millis(5)).await;
             }
         };
@@ -119,40 +122,6 @@ fn a_default_budget_counts_although_its_member_was_empty_at_the_handshake() {
         };
         timeout(Duration::from_secs(30), linked).await.unwrap();
         assert_eq!(one.memory_share_of(NodeId(2)), Some(16 << 20));
-    });
-}
-
-/// The configuration takes over an address only if the member answers there, and keeps one at which it does.
-#[test]
-fn a_moved_member_is_found_where_it_answers() {
-    let scratch = tempfile::tempdir().unwrap();
-    LocalRuntime::new().unwrap().block_on(async {
-        let (mut bound, members) = listeners(2).await;
-        let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
-        let one = member(&scratch.path().join("1"), 1, first, &members);
-        let two = member(&scratch.path().join("2"), 2, second, &members);
-        let formed = one.formed().await.unwrap();
-        two.formed().await.unwrap();
-        while one.reached() < 1 {
-            sleep(Duration::from_millis(5)).await;
-        }
-        let configured = |address: &str| Configured {
-            id: NodeId(2),
-            replica: formed.members[1].replica.number(),
-            address: address.to_owned(),
-            clients: String::new(),
-            standing: MemberRole::Voter,
-        };
-        let right = &members[&NodeId(2)];
-        // The first address is closed, and the second one belongs to another member.
-        for wrong in ["127.0.0.1:1", &members[&NodeId(1)]] {
-            let moved = one.moved(&configured(wrong)).await.unwrap();
-            assert_eq!(moved.address, *right);
-        }
-        let (_, port) = right.rsplit_once(':').unwrap();
-        let other_name = format!("localhost:{port}");
-        assert_eq!(one.moved(&configured(&other_name)).await, None);
-        assert_eq!(one.moved(&configured(right)).await, None);
     });
 }
 

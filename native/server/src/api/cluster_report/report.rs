@@ -31,7 +31,7 @@ pub(super) struct Answer {
 pub(super) type Summarize = fn(&Peers, &NodeHandle) -> Summary;
 
 pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
-    let node = peers.node();
+    let node = peers.life().node();
     let report = node.map(|hub| of_node(peers, &hub, summarize(peers, &hub)));
     let state = match report {
         Some(_) => State::Running,
@@ -120,7 +120,7 @@ fn changes(changes: &RoleChanges) -> Vec<RoleChange> {
 }
 
 pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
-    let status = peers.status();
+    let status = peers.life().status();
     Lifecycle {
         state: status.phase.name().to_owned(),
         waits_for: status.waits_for,
@@ -129,7 +129,7 @@ pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
 }
 
 pub(crate) fn state_without_node(peers: &Peers) -> State {
-    match peers.is_joining() {
+    match peers.life().is_joining() {
         true => State::Joining,
         false => State::Forming,
     }

@@ -156,9 +156,9 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     if hub.is_leaving() {
         return Err(stopping());
     }
-    if site.peers.is_removed() {
+    if site.peers.life().is_removed() {
         return Err(Refusal::unavailable(
-            site.peers.status().waits_for.unwrap_or_default(),
+            site.peers.life().status().waits_for.unwrap_or_default(),
         ));
     }
     Ok(hub)
@@ -167,8 +167,11 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
 /// Fails while a member is loading its data.
 pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
     if site.hub.get().is_none()
-        && site.peers.cluster().is_some()
-        && !matches!(site.peers.status().phase, Phase::Yielded | Phase::Filling)
+        && site.peers.life().cluster().is_some()
+        && !matches!(
+            site.peers.life().status().phase,
+            Phase::Yielded | Phase::Filling
+        )
     {
         return Err(Refusal::unavailable(
             "this member is still loading its data",
@@ -179,9 +182,9 @@ pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
 
 /// What a member without a cluster waits for.
 fn not_formed(site: &Site) -> String {
-    let waits_for = site.peers.waits_for();
+    let waits_for = site.peers.life().waits_for();
     let what = waits_for.unwrap_or_else(|| "the cluster is about to be formed".to_owned());
-    match site.peers.is_joining() {
+    match site.peers.life().is_joining() {
         true => what,
         false => format!("the cluster has not been formed yet: {what}"),
     }

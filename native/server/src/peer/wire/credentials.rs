@@ -115,7 +115,7 @@ impl Peers {
             ));
         }
         // Its state may be ahead of its disk.
-        if self.is_stopping() {
+        if self.life().is_stopping() {
             return refuse("the server is stopping");
         }
         let mut secrets = security

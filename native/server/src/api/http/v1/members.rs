@@ -26,6 +26,7 @@ use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, in_text, running, while_caller_waits};
 use crate::api::settled_members;
 use crate::driver::NodeHandle;
+use crate::membership;
 use crate::os::address::host_port_of;
 
 /// Time for which a change is tried again if it meets another entry that leaves the roles as they are.
@@ -42,21 +43,20 @@ pub(in crate::api::http) async fn list(
         running(site)?.with_view(|view| {
             let members = view.configuration().members().iter();
             let members = members.map(|member| in_json(&view, member)).collect();
-            let waiting = site
-                .peers
-                .applicants()
-                .into_iter()
-                .map(|it| api::Applicant {
-                    id: it.member.id.server_id(),
-                    replaces: view
-                        .machine()
-                        .members()
-                        .wanted()
-                        .member(it.member.id)
-                        .is_some(),
-                    learner: it.member.standing == MemberRole::Learner,
-                    address: it.member.address,
-                });
+            let waiting =
+                membership::applicants(&site.peers)
+                    .into_iter()
+                    .map(|it| api::Applicant {
+                        id: it.member.id.server_id(),
+                        replaces: view
+                            .machine()
+                            .members()
+                            .wanted()
+                            .member(it.member.id)
+                            .is_some(),
+                        learner: it.member.standing == MemberRole::Learner,
+                        address: it.member.address,
+                    });
             let waiting = waiting.collect();
             Ok(Json(Members {
                 members,
@@ -252,7 +252,7 @@ async fn set_member(
         }
     };
     if !wanted.learner && !wanted.force {
-        let is_awaited = site.peers.life(|life, _| life.awaits(id));
+        let is_awaited = site.peers.life().look(|life, _| life.awaits(id));
         if !is_awaited {
             check(&site, &hub, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
         }
@@ -266,7 +266,7 @@ async fn set_member(
 async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
     let old = hub.with_view(|view| view.machine().members().wanted().member(id).cloned());
     let old = old.ok_or_else(|| Refusal::no_member(id))?;
-    let new = site.peers.successor_of(&old).await;
+    let new = membership::successor_of(&site.peers, &old).await;
     let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &hub, id, request, false).await;
@@ -415,6 +415,7 @@ async fn new_member(
         }
     })?;
     site.peers
+        .life()
         .check_no_rival()
         .await
         .map_err(Refusal::conflict)?;

@@ -22,8 +22,8 @@ pub(in crate::api::http) async fn request(
         } else {
             Wish::Requested
         };
-        site.peers.tell(Input::Wish(wish));
-        let mut report = reply(site.peers.take_over())?;
+        site.peers.life().tell(Input::Wish(wish));
+        let mut report = reply(site.peers.life().take_over())?;
         let memory = hub.with_view(|view| memory::usage(site.peers.budget(), view));
         report.caveats.extend(budget::mirror_excess(&memory));
         Ok(report)
@@ -36,11 +36,11 @@ pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async |site, hub| {
-        site.peers.tell(Input::Wish(Wish::Withdrawn));
-let report = site.peers.take_over();
+        site.peers.life().tell(Input::Wish(Wish::Withdrawn));
+let report = site.peers.life().take_over();
         // A provisional cluster has never taken over.
         let outage = hub.with_view(|view| view.outage());
-        let outage = outage.filter(|_| site.peers.waits_for().is_none());
+        let outage = outage.filter(|_| site.peers.life().waits_for().is_none());
         match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
             Some(why) => Err(Refusal::conflict(format!(
                 "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"

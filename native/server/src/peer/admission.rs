@@ -5,21 +5,15 @@ use core::net::SocketAddr;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::lifecycle::{Connected, Process, Refusal};
 
-use crate::peer::wire::handshake::{Hello, SecretProof, VERSION};
-use crate::peer::wire::lane::LaneKind;
-use crate::peer::{Peer, Peers};
+use super::wire::handshake::{Hello, SecretProof, VERSION};
+use super::wire::lane::LaneKind;
+use super::{Peer, Peers};
 use crate::storage::identity::RandomId;
 
 impl Peers {
     /// `via` is the address at which `to` was dialled for a greeting, or empty.
-    pub(in crate::peer) fn hello(
-        &self,
-        to: NodeId,
-        via: &str,
-        lane: LaneKind,
-        proof: SecretProof,
-    ) -> Hello {
-        let mut greeting = self.life(|life, node| life.greeting(to, via, node));
+    pub(super) fn hello(&self, to: NodeId, via: &str, lane: LaneKind, proof: SecretProof) -> Hello {
+        let mut greeting = self.life().look(|life, node| life.greeting(to, via, node));
         greeting.process.clone_from(&self.0.process.borrow());
         Hello {
             version: VERSION,
@@ -33,9 +27,10 @@ impl Peers {
     }
 
     /// Decides whether the peer that sent `hello` may connect.
-    pub(in crate::peer) fn check(&self, hello: &Hello) -> Result<(), Refusal> {
+    pub(super) fn check(&self, hello: &Hello) -> Result<(), Refusal> {
         let connected = self.peer(hello.from).and_then(|peer| peer.connected());
-        self.update(|life, now, node| life.admit(now, hello, connected.as_ref(), node))
+        self.life()
+            .update(|life, now, node| life.admit(now, hello, connected.as_ref(), node))
     }
 
     /// Sets the address at which this process listens. Peers name it when another process claims to

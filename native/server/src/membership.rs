@@ -1,0 +1,35 @@
+//! What a member does about the others: it passes on their health, follows them to new addresses,
+//! and tells operators how to add the servers that wait.
+
+mod applicants;
+mod distance;
+mod growth;
+mod health;
+mod relocation;
+
+use otterkeeper_node::lifecycle;
+use otterkeeper_node::members::Configuration;
+use tokio::task::spawn_local;
+
+pub(crate) use self::applicants::{advice_on, applicants, successor_of};
+pub(crate) use self::distance::distance_warning;
+use crate::driver::NodeHandle;
+use crate::peer::Peers;
+
+/// Starts the tasks that run for as long as the node does.
+pub(crate) fn watch_over(peers: &Peers, hub: &NodeHandle) {
+    spawn_local(relocation::keep_addresses(peers.clone(), hub.clone()));
+    spawn_local(health::exchange_reports(peers.clone(), hub.clone()));
+    if peers
+        .life()
+        .look(|life, _| life.settings().auto_join.is_none())
+    {
+        spawn_local(growth::advise_on_growth(peers.clone(), hub.clone()));
+    }
+}
+
+/// Checks that this member reaches a majority of the voters in `target`.
+pub(crate) fn check_quorum(peers: &Peers, target: &Configuration) -> Result<(), String> {
+    let reaches = |id| id == peers.own_id() || peers.is_connected(id);
+    lifecycle::check_quorum(&peers.members(), target, reaches)
+}

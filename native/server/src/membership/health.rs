@@ -1,0 +1,83 @@
+//! Gives the node the peers' reports once a second, sends them this member's, and logs which
+//! members are lost. The node decides what follows.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::internal::{rejected_snapshot, snapshot_health};
+use otterkeeper_node::members::MemberRole;
+use otterkeeper_node::node::NodeInput;
+use tokio::time::sleep;
+
+use super::distance::distance_warning;
+use crate::driver::NodeHandle;
+use crate::peer::{Peers, Suspicion};
+use crate::telemetry::log_limit::Warnings;
+
+const REPORT_EVERY: Duration = Duration::from_secs(1);
+/// Reports in a row after which a peer without connections is logged as lost.
+const LOST_AFTER: u32 = 3;
+
+/// A member that is not connected.
+#[derive(Default)]
+struct Absence {
+    reports: u32,
+    is_logged: bool,
+}
+
+pub(super) async fn exchange_reports(peers: Peers, hub: NodeHandle) {
+    let (warnings, mut absent) = (Warnings::default(), BTreeMap::new());
+    loop {
+        sleep(REPORT_EVERY).await;
+        hub.hear(NodeInput::PeerReports(peers.reports()));
+        hub.notify(NodeInput::ProbeLeader);
+        let (is_corrupt, rejected, leads) = hub.with_view(|view| {
+            let is_corrupt = snapshot_health(view).mismatch.is_some();
+            let leads = view.leader() == Some(view.id());
+            (is_corrupt, rejected_snapshot(view), leads)
+        });
+        peers.send_suspicions(|id| Suspicion {
+            is_corrupt,
+            rejected: rejected.and_then(|(from, index)| (from == id).then_some(index.0)),
+        });
+        log_absences(&peers, leads, &mut absent, &warnings);
+        if let Some(sentence) = hub.with_view(|view| distance_warning(&peers, view)) {
+            warnings.warn_of("distance", &sentence);
+        }
+    }
+}
+
+/// The leader logs which members are lost, and when they are back.
+fn log_absences(
+    peers: &Peers,
+    leads: bool,
+    absent: &mut BTreeMap<NodeId, Absence>,
+    warnings: &Warnings,
+) {
+    let members = peers.members();
+    absent.retain(|id, _| members.member(*id).is_some());
+    for link in peers.links() {
+        let Some(member) = members.member(link.to) else {
+            continue;
+        };
+        let name = match member.standing {
+            MemberRole::Learner => format!("learner {}", member.id),
+            _ => format!("member {}", member.id),
+        };
+        if link.is_up {
+            if absent.remove(&member.id).is_some_and(|it| it.is_logged) {
+                tracing::info!("{name} is reachable again");
+            }
+            continue;
+        }
+        let absence = absent.entry(member.id).or_default();
+        absence.reports = absence.reports.saturating_add(1);
+        if absence.reports >= LOST_AFTER && leads && !absence.is_logged {
+            let subject = format!("{name} is unreachable");
+            let address = peers.address_of(member);
+            let sentence = format!("{subject}: there is no connection to {address}");
+            absence.is_logged = warnings.warn_of(&subject, &sentence);
+        }
+    }
+}

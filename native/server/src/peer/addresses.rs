@@ -1,0 +1,140 @@
+//! Where a peer is dialled, and what members say of their own addresses.
+
+use core::net::SocketAddr;
+
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::lifecycle::{Addresses, Settings};
+use otterkeeper_node::members::{Configuration, is_named};
+
+use super::wire::handshake::Hello;
+use super::{Peer, Peers};
+use crate::storage::identity::Identity;
+
+/// What a member says of its own addresses, by its settings.
+#[derive(Clone, Default)]
+pub(crate) struct Said {
+    /// HOST:PORT for the other members; empty if it is unknown.
+    pub(crate) address: String,
+    /// HOST:PORT for ZooKeeper's clients; empty if that port is off.
+    pub(crate) clients: String,
+    /// HOST:PORT for administrators; empty if they have no port of their own.
+    pub(crate) admin: String,
+    /// Whether `clients` has changed, and the configuration has yet to take it over.
+    pub(crate) has_new_clients: bool,
+    /// The address in the configuration at which the member has answered since it said this.
+    pub(crate) confirmed: String,
+}
+
+/// The address that a server announces. It is empty for 0.0.0.0, which is every machine's own.
+pub(crate) fn own_address(id: NodeId, listed: &Addresses) -> String {
+    let is_any = |address: &str| {
+        address
+            .parse::<SocketAddr>()
+            .is_ok_and(|it| it.ip().is_unspecified())
+    };
+    listed
+        .get(&id)
+        .filter(|it| !is_any(it))
+        .cloned()
+        .unwrap_or_default()
+}
+
+impl Said {
+    /// What this member says.
+    pub(super) fn new(settings: &Settings, identity: &Identity) -> Self {
+        let clients = settings.clients.clone();
+        let has_new_clients = match &identity.clients {
+            Some(settled) => *settled != clients,
+            // The first address that an operator names is new to a cluster that formed without one. An empty server
+            // gets its address as it joins, and must not undo a later `reconfig`.
+            None => identity.cluster.is_some() && is_named(&clients),
+        };
+        Self {
+            address: settings.address.clone(),
+            has_new_clients,
+            clients,
+            admin: settings.admin.clone(),
+            confirmed: String::new(),
+        }
+    }
+
+    pub(super) fn of(hello: &Hello) -> Self {
+        Self {
+            address: hello.address.clone(),
+            clients: hello.clients.clone(),
+            admin: hello.admin.clone(),
+            has_new_clients: hello.has_new_clients,
+            confirmed: String::new(),
+        }
+    }
+}
+
+impl Peer {
+    /// The address for the next attempt, after this many failures: those that are known take turns.
+    pub(super) fn address_to_dial(&self, failures: usize) -> String {
+        let configured = self.address.borrow();
+        match failures % 2 == 1 && !self.listed.is_empty() || configured.is_empty() {
+            true => self.listed.clone(),
+            false => configured.clone(),
+        }
+    }
+
+    /// Where the peer is reached, or should be.
+    pub(super) fn reached_at(&self) -> String {
+        let dialled = self.dialled.borrow();
+        match self.lanes[0].up.get() && !dialled.is_empty() {
+            true => dialled.clone(),
+            false => self.address.borrow().clone(),
+        }
+    }
+
+    /// Whether the present connections lead to this address.
+    pub(super) fn is_at(&self, address: &str) -> bool {
+        *self.dialled.borrow() == address || self.said.borrow().address == address
+    }
+}
+
+impl Peers {
+    /// Takes note of the addresses in a new configuration.
+    pub(super) fn compare_addresses(&self, before: &Configuration, configuration: &Configuration) {
+        let own = self.own_id();
+        for member in configuration.members() {
+            if member.id == own {
+                self.settle_clients(&member.clients);
+                continue;
+            }
+            let Some(peer) = self.peer(member.id) else {
+                continue;
+            };
+            let mut said = peer.said.borrow_mut();
+            // From here on an operator may choose another one. The handshake may have come after `before`.
+            let mut both = before.member(member.id).into_iter().chain([member]);
+            said.has_new_clients &= both.all(|it| it.clients != said.clients);
+            let had = before.member(member.id).map(|member| &member.address);
+            // The configuration that a member starts with has no addresses.
+            let both_known = !member.address.is_empty() && !peer.listed.is_empty();
+            let differs = both_known && *member.address != *peer.listed;
+            if differs && had != Some(&member.address) {
+                tracing::warn!(
+                    "member {} is at {} according to --peer, but at {} according to the cluster configuration",
+                    member.id,
+                    peer.listed,
+                    member.address
+                );
+            }
+        }
+    }
+
+    /// Remembers that the configuration has taken over this member's address for clients.
+    fn settle_clients(&self, configured: &str) {
+        let mut said = self.0.said.borrow_mut();
+        // An operator may have configured another address before this member remembered its own.
+        if configured != said.clients && said.has_new_clients {
+            return;
+        }
+        match self.life().remember_clients(&said.clients) {
+            Ok(is_new) => said.has_new_clients &= !is_new,
+            Err(error) => tracing::warn!("cannot store the member's identity: {error}"),
+        }
+    }
+}

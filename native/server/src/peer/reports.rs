@@ -1,0 +1,85 @@
+//! Carries what members tell each other about their clocks, disks and memory.
+
+use core::time::Duration;
+
+use otterkeeper_node::base::id::{Index, NodeId};
+use otterkeeper_node::internal::verdicts;
+use otterkeeper_node::node::PeerReport;
+
+use super::Peers;
+use super::question::Suspicion;
+use super::wire::pulse::Pulse;
+use crate::driver::budget::Budget;
+
+/// A suspicion is over if its sender has not repeated it for this long.
+const FORGET_AFTER: Duration = Duration::from_secs(5);
+
+impl Peers {
+    /// Tells each peer what `suspicion_for` has to report to it.
+    pub(crate) fn send_suspicions(&self, suspicion_for: impl Fn(NodeId) -> Suspicion) {
+        for (id, peer) in &*self.0.peers.borrow() {
+            suspicion_for(*id).send(peer);
+        }
+    }
+
+    /// What each peer has last said about itself.
+    pub(crate) fn reports(&self) -> Vec<PeerReport> {
+        let peers = self.0.peers.borrow();
+        let reports = peers.iter().map(|(id, peer)| {
+            let recent = peer.suspicion.get();
+            let recent = recent.filter(|(_, at)| at.elapsed() < FORGET_AFTER);
+            let suspicion = recent.map(|(it, _)| it).unwrap_or_default();
+            let mut report = PeerReport::new(*id);
+            report.clock_ahead = peer.clock.get().filter(|_| peer.is_up());
+            report.memory_share = self.memory_share_of(*id);
+            report.lacks_room = peer.lacks_room.get();
+            report.is_corrupt = suspicion.is_corrupt;
+            report.rejected = suspicion.rejected.map(Index);
+            report
+        });
+        reports.collect()
+    }
+
+    /// Call this before the first handshake, which is where peers learn the budget.
+    pub(crate) fn set_budget(&self, budget: Budget) {
+        self.0.budget.set(budget);
+    }
+
+    pub(crate) fn budget(&self) -> Budget {
+        self.life().effective(self.0.budget.get())
+    }
+
+    /// The enforced share of the budget in a peer's last handshake.
+    pub(crate) fn memory_share_of(&self, id: NodeId) -> Option<u64> {
+        self.life()
+            .effective(self.peer(id)?.budget.get())
+            .enforced_share()
+    }
+
+    /// What this member tells its peers.
+    pub(super) fn pulse(&self) -> Option<Pulse> {
+        let hub = self.life().node()?;
+        Some(Pulse {
+            now: hub.now(),
+            lacks_room: hub.with_view(|view| verdicts(view).lacks_room),
+            acknowledged: self
+                .life()
+                .update(|life, _, node| Some(life.share_acknowledged(node?)))?,
+        })
+    }
+
+    /// Takes what peer `from` tells.
+    pub(super) fn felt(&self, from: NodeId, pulse: &Pulse) {
+        let Some(peer) = self.peer(from) else { return };
+        peer.lacks_room.set(pulse.lacks_room);
+        if let Some(hub) = self.life().node() {
+            let own = hub.now();
+            peer.clock.set(Some(
+                pulse.now.0.cast_signed().wrapping_sub(own.0.cast_signed()),
+            ));
+            self.life().update(|life, _, node| {
+                node.map(|it| life.learn_acknowledged(&pulse.acknowledged, it))
+            });
+        }
+    }
+}
