@@ -1,5 +1,4 @@
 // Starts the page. It is a file of its own because many sites allow no scripts within a page.
-import { play } from "./first.js";
 
 // The build fills in how long the module is. A server may send it packed, and then says another length.
 const BYTES = 1;
@@ -13,14 +12,13 @@ function counted() {
     transform(chunk, passed) {
       come += chunk.length;
       const part = Math.min(99, Math.round((100 * come) / BYTES));
-      said.textContent = korean ? `\ud074\ub7ec\uc2a4\ud130\ub97c \ubd88\ub7ec\uc624\ub294 \uc911: ${part} %` : `A recorded election. The cluster itself is loading: ${part} %`;
+      said.textContent = korean ? `\ud074\ub7ec\uc2a4\ud130\ub97c \ubd88\ub7ec\uc624\ub294 \uc911: ${part} %` : `Starting a cluster of five: ${part} %`;
       passed.enqueue(chunk);
     },
   });
 }
 
 async function start() {
-  play();
   // The drawing comes first, so the large files are asked for only now.
   const { default: init } = await import("./otterkeeper.js");
   const [answer, place] = await Promise.all(["./otterkeeper_bg.wasm", "./place.txt"].map((file) => fetch(file)));

@@ -38,6 +38,7 @@ describe("Firefox", { timeout: 300_000 }, () => {
 
   it("kills the leader, splits the network and heals it", async () => {
     await says("headline", "pull the plug");
+    await page.select(part("speed-menu"), "1");
     await click("kill-leader");
     await says("headline", "took over");
     await click("split-network");

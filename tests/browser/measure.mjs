@@ -224,7 +224,7 @@ await front.context.close();
 note("frames of seven nodes under load");
 const seven = await open(7);
 await load(seven.page);
-// Real time, whatever speed the first election has left.
+// Real time, whatever happens.
 await quick(seven.page, 0);
 await pass(seven, 5 * SECOND);
 await framed(seven, "");

@@ -1,11 +1,12 @@
 // Takes the pictures of the README and the manual. `cargo xtask web --picture` runs it.
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
 import { cluster } from "../javascript/servers.mjs";
+import { Film, stopClock } from "./support/film.mjs";
 import { ahead, says, serve } from "./support/tab.mjs";
 
 /** The lesson screen whose outcome each figure of the introduction shows. */
@@ -30,13 +31,38 @@ async function take(path, url, prepare, { width = 1280, height = 800, locale = "
 }
 
 async function twoLeaders(page) {
-  for (const action of ["write", "split-network"]) {
-    await ahead(page, 500_000);
-    await page.getByTestId(action).click();
-  }
+  await page.getByTestId("split-network").click();
   await page.getByTestId("play").click();
   await says(page, "Two leaders");
   await page.waitForSelector('[data-testid="play"][aria-pressed="false"]');
+}
+
+/** The README's loop: a killed leader, the election, a split, the heal. */
+async function loop(path) {
+  const page = await browser.newPage({ viewport: { width: 960, height: 680 }, locale: "en-GB" });
+  await page.addInitScript(stopClock);
+  await page.goto(home);
+  await page.waitForFunction(() => window.otterkeeper !== undefined, null, { polling: 100 });
+  // The stage fits itself to its room in the first frames.
+  await page.evaluate(() => window.nextFrame(400));
+  const film = new Film(page);
+  const press = (button) => page.getByTestId(button).dispatchEvent("click");
+  const headline = (words) => page.getByTestId("headline").getByText(words);
+  await film.roll(1_500);
+  await press("kill-leader");
+  await film.rollUntil(headline("took over"));
+  await film.roll(3_000);
+  await page.getByTestId("speed-menu").selectOption("Faster", { force: true });
+  await press("split-network");
+  await film.rollUntil(page.locator('[data-testid="play"][aria-pressed="false"]'));
+  await film.roll(2_500);
+  await press("heal");
+  await film.rollUntil(headline("was discarded"));
+  await film.roll(2_000);
+  await page.close();
+  const gif = film.gif();
+  if (gif.length > 1_500_000) throw new Error(`${path} would take ${gif.length} bytes`);
+  writeFileSync(path, gif);
 }
 
 async function figures(suffix, locale) {
@@ -59,6 +85,7 @@ async function incident(page) {
 
 let servers;
 try {
+  await loop("web/playground.gif");
   await take("web/screenshot.png", home, twoLeaders);
   await figures("", "en-GB");
   await figures(".ko", "ko-KR");

@@ -7,7 +7,9 @@ use otterkeeper_web_model::state::{Model, NODES, SEED, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
 use yew::prelude::*;
 
-use crate::browser::{dom, export, frame, keys, local_storage, panic_screen, share, test_api};
+use crate::browser::{
+    address, dom, export, frame, keys, local_storage, panic_screen, share, test_api,
+};
 use crate::live::{self, dev};
 use crate::model_handle::{ModelHandle, PanelProps, Part};
 use crate::view::controls::dock::Dock;
@@ -70,10 +72,10 @@ impl Component for App {
         let lang = preferred_language();
         let mut model = Model::new(NODES, SEED, lang);
         model.playback.starts_paused = matches("(prefers-reduced-motion: reduce)");
-        model.playback.start();
-        model.ui.width = width();
-        model.ui.narrow = model.ui.width <= NARROW;
+        model.ui.narrow = width() <= NARROW;
+        model.ui.embedded = address::is_embedded();
         local_storage::restore(&mut model);
+        model.begin();
         let redraw = link.callback(|()| Msg::Acted);
         let save = Callback::from(|file| export::download(&file));
         let handle = ModelHandle::new(model, redraw, save);
@@ -116,8 +118,7 @@ impl Component for App {
             }
             Msg::Resized => {
                 let ui = &mut self.handle.write().ui;
-                ui.width = width();
-                let narrow = ui.width <= NARROW;
+                let narrow = width() <= NARROW;
                 let changed = core::mem::replace(&mut ui.narrow, narrow) != narrow;
                 // A wide screen shows the contents of some tabs all the time and has no tab for them.
                 if changed && !narrow && ui.tab.is_narrow() {

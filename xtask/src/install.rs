@@ -147,6 +147,12 @@ pub(crate) fn firefox() -> Result<PathBuf> {
     browser::firefox().context("cannot find Firefox")
 }
 
+/// Installs the libraries that turn screenshots into a GIF, and returns their folders.
+pub(crate) fn film_tools() -> Result<[PathBuf; 2]> {
+    node()?;
+    Ok([npm("pngjs", "7.0.0")?, npm("gifenc", "1.0.3")?])
+}
+
 /// Installs the accessibility checker.
 pub(crate) fn axe() -> Result<PathBuf> {
     npm("axe-core", AXE)

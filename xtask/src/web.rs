@@ -34,10 +34,16 @@ pub(crate) fn web(
     }
     let page = page::optimised()?;
     if measure {
-        return in_browser("tests/browser/measure.mjs", &page, None);
+        return in_browser("tests/browser/measure.mjs", &page, []);
     }
     if picture {
-        return in_browser("tests/browser/picture.mjs", &page, Some(server::staging()?));
+        let [pngjs, gifenc] = install::film_tools()?;
+        let tools = [
+            ("OTTERKEEPER_BIN", server::staging()?),
+            ("OTTERKEEPER_PNGJS", pngjs),
+            ("OTTERKEEPER_GIFENC", gifenc),
+        ];
+        return in_browser("tests/browser/picture.mjs", &page, tools);
     }
     let total = |suffix: Option<&str>| -> Result<u64> {
         let mut sum = 0;
@@ -88,13 +94,16 @@ pub(crate) fn in_firefox() -> Result<ExitCode> {
 }
 
 /// Runs a script that drives the page in headless Chromium.
-fn in_browser(script: &str, page: &Path, server: Option<PathBuf>) -> Result<ExitCode> {
+fn in_browser(
+    script: &str,
+    page: &Path,
+    more: impl IntoIterator<Item = (&'static str, PathBuf)>,
+) -> Result<ExitCode> {
     let tools = [
         ("OTTERKEEPER_CHROMIUM", install::chromium()?),
         ("OTTERKEEPER_PLAYWRIGHT", install::playwright()?),
     ];
-    let server = server.map(|it| ("OTTERKEEPER_BIN", it));
-    drive(script, page, tools.into_iter().chain(server))
+    drive(script, page, tools.into_iter().chain(more))
 }
 
 /// Runs a script with the variables that point to a browser and its driver.

@@ -179,7 +179,7 @@ export function first({ open, home, browser }) {
     });
   }
 
-  test("what moves while the page loads is a recorded run, and says how far the page is", async () => {
+  test("a small drawing moves while the page loads", async () => {
     // A service worker would answer the requests that this test holds back.
     const context = await browser().newContext({ viewport: { width: 1280, height: 860 }, locale: "en-GB", serviceWorkers: "block" });
     const page = await context.newPage();
@@ -195,7 +195,7 @@ export function first({ open, home, browser }) {
     const nextHeld = () => until(() => held.shift(), Boolean, "a request for a large file");
 
     await page.goto(home());
-    await page.waitForSelector('#first .msg[visibility="visible"]', { state: "attached" });
+    await until(() => page.locator("#first .msg").first().evaluate((it) => it.getAnimations().length), Boolean, "a heartbeat");
     await assertSmall("the first movement");
     await (await nextHeld()).continue();
     const module = await nextHeld();
@@ -208,7 +208,7 @@ export function first({ open, home, browser }) {
 
   test("time goes slowly while votes fly, and quickly while a session runs out", async () => {
     const page = await visit(home(), { panels: "all" });
-    const speed = async () => Number(await page.getByTestId("speed").inputValue());
+    const speed = () => page.evaluate(() => window.otterkeeper.speed());
     await page.waitForSelector('[data-role="candidate"]');
     assert.ok((await speed()) <= -5, "votes are under way");
     await leader(page);
@@ -216,11 +216,7 @@ export function first({ open, home, browser }) {
     await ahead(page, 1_000_000);
     await command(page, 1, "b kill");
     await page.getByTestId("play").click();
-    await page.waitForFunction(() => Number(document.querySelector("[data-testid=speed]").value) >= 0);
-    await page.getByTestId("auto-speed").click();
-    const kept = await speed();
-    await ahead(page, 1_000_000);
-    assert.equal(await speed(), kept);
+    await until(speed, (it) => it >= 0, "time to pass quickly");
     await page.context().close();
   });
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "../support/suite.mjs";
-import { ahead, drawn, fastForward, fromHeader, inSight, leader, legible, moment, press, says, uncovered, until } from "../support/tab.mjs";
+import { ahead, drawn, fromHeader, inSight, leader, legible, moment, press, quick, says, uncovered, until } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
 const ACTIONS = ["kill-leader", "split-network", "heal", "write"];
@@ -21,28 +21,32 @@ export function front({ open, home, browser }) {
     const page = await visit();
     const filled = page.locator(".dock .go");
     await says(page, "pull the plug");
+    await holding(page, "kelp", 5);
+    await inSight(page, ["hint-lesson"]);
+    const controls = await page.locator(":is(a, button, input, select, [role=slider]):visible").count();
+    assert.ok(controls <= 16, `${controls} controls`);
     await page.getByTestId("own-value").fill("mine");
     await page.getByTestId("own-value").press("Enter");
     await page.getByTestId("guest-a").getByText("Accepted", { exact: true }).waitFor();
-    await filled.getByText("Kill leader").click();
-    await fastForward(page, () => says(page, "took over"));
+    await page.getByTestId("speed-menu").selectOption("Faster");
+    await filled.getByText("Unplug leader").click();
+    await says(page, "3 votes of 5");
     await says(page, "\u201cmine\u201d");
-    await page.getByTestId("elections").getByText("died").waitFor();
 
     await filled.getByText("Split network").click();
     await says(page, "Two leaders");
     await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c", "bubble", "logs-committed", "logs-open"]);
     await page.getByTestId("guest-b").getByText("stored on 3 of 5").waitFor();
     await page.getByTestId("guest-c").getByText("only on 1 of 5").waitFor();
-    assert.match(await page.getByTestId("logs-open").innerText(), /fish. is not committed\s+Stored on 1 of 5/);
+    assert.match(await page.getByTestId("logs-open").innerText(), /clam. is not committed\s+Stored on 1 of 5/);
     assert.match(await page.getByTestId("island-minority").textContent(), /1 of 5/, "a dead node does not count");
-    await page.locator(".entry.open").getByText("fish").first().waitFor();
+    await page.locator(".entry.open").getByText("clam").first().waitFor();
     assert.equal(await page.getByTestId("split-network").isDisabled(), true);
 
     await filled.getByText("rejoin the raft").click();
-    await says(page, "\u201cfish\u201d was discarded");
-    await page.locator(".entry.lost").getByText("fish").waitFor();
-    await holding(page, "crab", 4);
+    await says(page, "\u201cclam\u201d was discarded");
+    await page.locator(".entry.lost").getByText("clam").waitFor();
+    await holding(page, "fish", 4);
     await filled.getByText("restart node").click();
     await says(page, "whole again");
     await page.getByTestId("hint-lesson").click();
@@ -56,10 +60,28 @@ export function front({ open, home, browser }) {
     await page.getByTestId(`node-${id}`).click();
     await page.getByTestId("menu-kill").getByText("its disk stays").click();
     await page.waitForFunction((id) => document.activeElement?.id === `node-${id}`, id);
-    await page.getByTestId("every-message").click();
+    await page.getByTestId("more").click();
     await page.getByTestId(`node-${id}`).click();
     await page.getByTestId("menu-restart").click();
     await page.waitForSelector(`#node-${id}[data-role="follower"]`);
+    await page.context().close();
+  });
+
+  test("all panels have every entry, the elections and PreVote, and seven logs fit a short window", async () => {
+    const page = await visit({ width: 1366, height: 650, reducedMotion: "reduce" });
+    await page.getByTestId("more").click();
+    await page.getByTestId("all-entries").click();
+    await page.locator(".logs .labelled").getByText("no-op").first().waitFor();
+    await page.getByTestId("elections").getByText("won the vote").waitFor();
+    await page.getByTestId("with-pre-vote").click();
+    await page.waitForSelector('[data-role="pre-candidate"]');
+    for (const button of ["nodes-more", "nodes-more", "more"]) await page.getByTestId(button).click();
+    await ahead(page, SECOND);
+    await page.getByTestId("split-network").click();
+    await quick(page);
+    await page.getByTestId("play").click();
+    await page.getByTestId("logs-committed").getByText("crab").waitFor();
+    await inSight(page, [...otters(7), "logs-committed", "logs-open"]);
     await page.context().close();
   });
 
@@ -81,9 +103,9 @@ export function front({ open, home, browser }) {
     const { us } = await moment(page);
     await page.getByTestId("timeline").press("ArrowLeft");
     assert.ok((await moment(page)).us < us);
-    await page.getByTestId("speed-menu").selectOption("2");
+    await page.getByTestId("speed-menu").selectOption("Faster");
     await page.getByTestId("more").click();
-    assert.equal(await page.getByTestId("speed").inputValue(), "2");
+    assert.equal(await page.getByTestId("speed").inputValue(), "1");
 
     await page.getByTestId("learn").press("Enter");
     await page.getByTestId("lesson-catching-up").press("Enter");
@@ -108,11 +130,11 @@ export function front({ open, home, browser }) {
     }
   });
 
-  test("without a majority no new leader is promised, and no write is said to survive", async () => {
+  test("without a majority no new leader is promised", async () => {
     const page = await visit();
+    await quick(page, 0);
     for (let killed = 0; killed < 3; killed += 1) {
-      await fastForward(page, () => says(page, killed ? "took over" : "pull the plug"));
-      assert.doesNotMatch(await page.getByTestId("headline").innerText(), /write/);
+      await says(page, killed ? "took over" : "pull the plug");
       await page.getByTestId("kill-leader").click();
       await drawn(page);
     }
@@ -188,8 +210,12 @@ export function front({ open, home, browser }) {
     test(`votes and values can be read, and cover no label, at ${width} x ${height}`, async () => {
       const page = await visit({ width, height, reducedMotion: "reduce" });
       const carried = new Set();
-      for (const [button, steps] of [[undefined, 12], ["write", 20], ["split-network", 6]]) {
-        if (button) await page.getByTestId(button).click();
+      for (const [button, steps] of [["kill-leader", 8], ["write", 20], ["split-network", 6]]) {
+        await page.getByTestId(button).click();
+        if (button === "kill-leader") {
+          await page.evaluate(() => window.otterkeeper.runUntil("kind-vote"));
+          await press(page, "Escape");
+        }
         for (let step = 0; step < steps; step += 1) {
           await ahead(page, 4_000);
           await Promise.all([legible(page, button), uncovered(page, button)]);
@@ -197,7 +223,7 @@ export function front({ open, home, browser }) {
         }
         await inSight(page, [...ACTIONS, ...otters(5), "headline"]);
       }
-      const missing = ["Could I win?", "Vote for me", "\u2713 My vote", "kelp", "\u2713 kelp"].filter((text) => !carried.has(text));
+      const missing = ["Vote for me", "\u2713 My vote", "crab", "\u2713 crab"].filter((text) => !carried.has(text));
       assert.deepEqual(missing, []);
       await page.context().close();
     });
@@ -244,10 +270,9 @@ export function front({ open, home, browser }) {
 
   test("the ZooKeeper stage draws what the visitor types: a lock, its watch, and a frozen holder", async () => {
     const page = await visit();
-    // A run that has znodes comes along to the other stage.
-    await page.getByTestId("write").click();
-    await ahead(page, 2 * SECOND);
     await page.getByTestId("nav-znodes").click();
+    await page.getByTestId("scene-configuration").click();
+    await ahead(page, SECOND);
     await page.getByTestId("paused").waitFor();
     await page.getByTestId("more").click();
     await page.getByTestId("tab-clients").click();
@@ -256,16 +281,18 @@ export function front({ open, home, browser }) {
       await page.getByTestId("command").press("Enter");
       await ahead(page, us);
     };
-    for (const line of ["b at 1 timeout 4s", "c at 2", "b lock /lock", "c lock /lock"]) await type(line);
+    for (const line of ["b lock /lock", "c lock /lock"]) await type(line);
     await inSight(page, ["box:/lock", "guest-B", "guest-C", "padlock", "bell"]);
     await page.getByTestId("tree-stage").getByText("lock-1", { exact: true }).waitFor();
-    assert.equal(await page.getByTestId("thread").count(), 2);
-    await page.getByTestId("tree-stage").getByText("C watches lock-0").waitFor();
+    await page.getByTestId("bell").getByText("C watches lock-0").waitFor({ state: "attached" });
+    const colour = (id) => page.locator(id).evaluate((it) => it.style.getPropertyValue("--client"));
+    assert.equal(await colour('[data-testid^="box:/lock/"][data-testid$="0"]'), await colour('[data-testid="guest-B"]'));
+    assert.notEqual(await colour('[data-testid="guest-C"]'), await colour('[data-testid="guest-B"]'));
     await type("b pause", 6 * SECOND);
     await page.getByTestId("guest-B").getByText("session expired", { exact: true }).waitFor();
     const token = async (name) => Number(await page.getByTestId(`guest-${name}`).getByTestId("padlock").getAttribute("data-token"));
     assert.ok((await token("B")) < (await token("C")));
-    assert.equal(await page.getByTestId("thread").count(), 1);
+    assert.equal(await page.locator(".znode.ephemeral").count(), 1);
     await page.context().close();
   });
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { test } from "../support/suite.mjs";
-import { ahead, command, drawn, leader, moment, press } from "../support/tab.mjs";
+import { ahead, command, drawn, leader, moment, press, quick } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
 
@@ -36,8 +36,7 @@ export function inspect({ settled }) {
     // While a run is fast everything changes, and nothing flashes; when it stands still again, not all of it does at once.
     const motion = (what) => page.locator(what).first().evaluate((element) => getComputedStyle(element).animationName);
     await page.evaluate(() => document.activeElement.blur());
-    // The automatic pace has left the speed wherever it was when the run stopped, so start from the slowest.
-    for (const key of "[".repeat(15) + "]".repeat(9)) await page.keyboard.press(key);
+    await quick(page, 0);
     await page.evaluate(() => document.querySelector('[data-testid="play"][aria-pressed="false"]')?.click());
     await page.locator(".work[data-fast]").waitFor();
     assert.equal(await motion(".fresh"), "none");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 
 import { mainTest, test } from "../support/suite.mjs";
-import { leader, legible, press, uncovered } from "../support/tab.mjs";
+import { leader, legible, quick, uncovered } from "../support/tab.mjs";
 
 const LESSONS = readdirSync(new URL("../../../www/lessons/", import.meta.url)).length;
 const DESK = { viewport: { width: 1280, height: 800 }, locale: "en-GB" };
@@ -71,8 +71,7 @@ export function lessons({ open, home, browser }) {
     test(`all lessons are done by their button, in sight and without scrolling, at ${device.viewport.width} x ${device.viewport.height}`, async () => {
       const page = await visit("#/learn", { ...device, reducedMotion: "reduce" });
       await page.getByTestId("lesson-problem").click();
-      // From 1/16 of real time to 64 times real time.
-      for (let faster = 0; faster < 10; faster += 1) await press(page, "]");
+      await quick(page, 6);
       for (let lesson = 0; lesson < LESSONS; lesson += 1) {
         await page.getByTestId("lesson-step").getByText(new RegExp(`^(Lesson ${lesson}|${lesson}강)$`)).waitFor({ state: "attached" });
         for (let presses = 0; ; presses += 1) {
@@ -129,7 +128,7 @@ export function lessons({ open, home, browser }) {
   test("a deleted znode turns dashed, and is gone by the next screen", async () => {
     const page = await visit("#/learn/zookeeper/3", DESK);
     await advance(page);
-    await page.getByTestId("tree-stage").getByText("tied to B\u2019s session").waitFor();
+    await page.getByTestId("tree-stage").getByTestId("thread").waitFor({ state: "attached" });
     await advance(page);
     await advance(page);
     const deleted = page.getByTestId("deleted:/alive");

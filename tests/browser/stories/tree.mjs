@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 
 import { test } from "../support/suite.mjs";
-import { ahead, command, drawn, moment, press } from "../support/tab.mjs";
+import { ahead, command, drawn, moment, press, quick } from "../support/tab.mjs";
 
 /** A cluster with a tree of three pages. */
 async function grown(page) {
@@ -65,7 +65,7 @@ export function tree({ open, home }) {
     for (const viewport of [{ width: 1280, height: 860 }, { width: 390, height: 844 }]) {
       const page = await open(`${home()}#/learn/lock/1`);
       await page.setViewportSize(viewport);
-      for (let press = 0; press < 5; press += 1) await page.keyboard.press("]");
+      await quick(page);
       await page.getByTestId("lesson-show").click();
       await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
       await page.evaluate(() => window.otterkeeper.seek(window.otterkeeper.now()));

@@ -143,8 +143,7 @@ export function uncovered(page, where) {
 
 /** Has time run at this power of two of real time, whatever happens. */
 export async function quick(page, speed = 1) {
-  await page.getByTestId("speed").fill(String(speed));
-  await page.evaluate(() => document.activeElement.blur());
+  await page.evaluate((speed) => window.otterkeeper.speed(speed), speed);
 }
 
 /** Presses a key, and waits until the page shows what it did. */

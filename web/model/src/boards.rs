@@ -12,7 +12,8 @@
 //!
 //! `#+` defines a button: its name, for how long time runs after it in a challenge, and its script.
 //! With `$node`, `$link` or `$client`, the visitor also picks a target. `$count` numbers the values
-//! that are written. `#!` is the solution of a challenge, and `#-` the conditions of a dead end.
+//! that are written. A `retired` button is not offered, but old links can still press it.
+//! `#!` is the solution of a challenge, and `#-` the conditions of a dead end.
 //! `look` chooses what is in sight: the `clients`, the `logs`, the logs with the first entries of
 //! `terms`, or the logs and all `links`.
 
@@ -59,6 +60,7 @@ pub struct Button {
     pub(crate) span: Span,
     pub(crate) until: Option<&'static str>,
     pub(crate) script: &'static str,
+    pub(crate) is_retired: bool,
 }
 
 impl Board {
@@ -119,6 +121,7 @@ impl Button {
             span,
             until,
             script: script.trim(),
+            is_retired: head.ends_with(" retired"),
         })
     }
 

@@ -4,6 +4,7 @@
 use std::rc::Rc;
 
 use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::config::Flaw;
 use otterkeeper_sim::scenario::write as tell;
 use otterkeeper_sim::scenario::{self, Lesson};
 use otterkeeper_sim::sim::{SimSettings, Workload};
@@ -47,6 +48,13 @@ pub fn plain(nodes: u8) -> SimSettings {
         ops_per_second: 0,
         ..Workload::default()
     });
+    config
+}
+
+/// The cluster of the first screen. As in the Raft paper, it has three roles and no PreVote.
+pub(crate) fn classic(nodes: u8) -> SimSettings {
+    let mut config = plain(nodes);
+    config.planted = Some(Flaw::NoPreVote);
     config
 }
 
@@ -103,8 +111,12 @@ pub(crate) fn name_of(config: &SimSettings, seed: u64) -> String {
             })
         })
     });
-    let settings = || tell::settings_line(config, seed).replace(' ', &BLANK.to_string());
-    of_lesson.unwrap_or_else(settings)
+    of_lesson.unwrap_or_else(|| spelled_out(config, seed))
+}
+
+/// A name that consists of a cluster's settings.
+pub(crate) fn spelled_out(config: &SimSettings, seed: u64) -> String {
+    tell::settings_line(config, seed).replace(' ', &BLANK.to_string())
 }
 
 /// The configuration and the seed of a cluster with a name.

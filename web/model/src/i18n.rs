@@ -225,7 +225,7 @@ mod tests {
         for board in crate::boards::all() {
             let parts = ["", "-goal", "-hint", "-why"].map(|part| format!("{}{part}", board.key()));
             of_lessons.extend(parts.into_iter().take(if board.solution.is_empty() {
-                2
+                1
             } else {
                 4
             }));

@@ -38,7 +38,7 @@ pub enum Aspect {
     Compact,
     /// Islands one above the other, and the clients' cards above and below.
     Tall,
-    /// A phone with little height: otters in close rows, islands side by side, and the clients' cards below.
+    /// A phone with little height: islands side by side, and the clients' cards below.
     Short,
 }
 
@@ -50,6 +50,10 @@ impl Aspect {
             _ if width < height.max(520.0) => Self::Tall,
             _ => Self::Compact,
         }
+    }
+
+    const fn is_phone(self) -> bool {
+        matches!(self, Self::Tall | Self::Short)
     }
 
     /// Picks the value for this aspect from those for a wide, a compact, a tall and a short frame.
@@ -219,6 +223,13 @@ impl Layout {
         (a.towards(b, REACH).plus(x, y), end.plus(x, y))
     }
 
+    /// Whether a link on a phone would pass behind a third otter, as one that leaves its island can.
+    pub fn is_obstructed(&self, from: NodeId, to: NodeId) -> bool {
+        let (a, b) = self.link(from, to);
+        let mut others = self.nodes.iter().filter(|it| it.0 != from && it.0 != to);
+        self.aspect.is_phone() && others.any(|it| passes_behind(a, b, it.1, 0.0))
+    }
+
     /// The middle of a speech bubble below or above an otter, if there is room for one.
     pub fn bubble(&self, id: NodeId) -> Option<Point> {
         let is_free = |spot: &Point| {
@@ -283,25 +294,29 @@ impl Layout {
 fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Point>) {
     let count = nodes.len();
     let spots = match (count, is_split) {
-        (_, true) if aspect == Aspect::Short => rows(count, 2, CELL.x * count.div_ceil(2) as f64),
-        (3..=5, false) if aspect == Aspect::Short => rows(count, 2, CELL.x * 3.0),
-        (6.., _) | (_, true) if matches!(aspect, Aspect::Tall | Aspect::Short) => {
-            rows(count, count.div_ceil(3), CELL.x * count.min(3) as f64)
-        }
+        (5.., _) if aspect.is_phone() => circle(count, at(136.0, 126.0), true),
+        (3.., false) if aspect == Aspect::Short => rows(count, 2, CELL.x * 3.0),
+        (..=2, true) if aspect == Aspect::Tall => rows(count, 1, CELL.x * count as f64),
+        (_, true) if aspect.is_phone() => rows(count, 2, ROW * count.div_ceil(2) as f64),
         (..=1, _) => vec![Point::default()],
         (2, true) => vec![at(0.0, 0.0), at(112.0, CELL.y)],
         (2, false) => vec![
             at(0.0, 0.0),
             at(aspect.pick([380.0, 300.0, 220.0, 220.0]), 0.0),
         ],
-        (3, true) => circle(3, at(100.0, 96.0)),
+        (3, true) => circle(3, at(100.0, 96.0), false),
         (_, true) => circle(
             count,
             at(if aspect == Aspect::Wide { 150.0 } else { 130.0 }, 100.0),
+            false,
         ),
         _ => {
             let x = aspect.pick([250.0, 190.0, 128.0, 128.0]);
-            circle(count, at(x, aspect.pick([104.0, 104.0, 138.0, 118.0])))
+            circle(
+                count,
+                at(x, aspect.pick([104.0, 104.0, 138.0, 118.0])),
+                aspect.is_phone(),
+            )
         }
     };
     let corner = |pick: fn(f64, f64) -> f64| {
@@ -315,7 +330,7 @@ fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Poin
         nodes: nodes.to_vec(),
         middle: Point::default(),
         size: at(
-            (last.x - first.x + CELL.x + rim).max(least),
+            (last.x - first.x + CELL.x + rim).max(least).ceil(),
             last.y - first.y + ABOVE + BELOW,
         ),
     };
@@ -334,8 +349,9 @@ fn rows(count: usize, rows: usize, width: f64) -> Vec<Point> {
     (0..rows).flat_map(row).collect()
 }
 
-/// Places at equal distances along an ellipse, clockwise from the top. The ellipse grows until no two otters touch.
-fn circle(count: usize, mut radii: Point) -> Vec<Point> {
+/// Places at equal distances along an ellipse, clockwise from the top. The ellipse grows until no
+/// two otters touch and, on a phone, until no link passes behind a third.
+fn circle(count: usize, mut radii: Point, is_phone: bool) -> Vec<Point> {
     let steps = count * 12;
     loop {
         let on_rim = |step: f64| {
@@ -353,11 +369,30 @@ fn circle(count: usize, mut radii: Point) -> Vec<Point> {
             way += length(step);
         }
         let is_free = |place: usize| !spots[..place].iter().any(|it| touch(*it, spots[place]));
-        if (0..spots.len()).all(is_free) {
+        // On an ellipse, the link between an otter's neighbours comes closest to it.
+        let is_passed = |place: usize| {
+            let [a, otter, b] = [0, 1, 2].map(|step| spots[(place + step) % spots.len()]);
+            is_phone && passes_behind(a, b, otter, ASIDE)
+        };
+        if (0..spots.len()).all(|place| is_free(place) && !is_passed(place)) {
             return spots;
         }
-        radii = at(radii.x * 1.02, radii.y * 1.04);
+        radii = at(
+            radii.x * 1.02,
+            radii.y * if is_phone { 1.027 } else { 1.04 },
+        );
     }
+}
+
+/// Whether the line from `a` to `b` comes within `margin` of an otter's body or head.
+fn passes_behind(a: Point, b: Point, otter: Point, margin: f64) -> bool {
+    [(otter, 48.0), (otter.plus(0.0, -53.0), 21.0)]
+        .into_iter()
+        .any(|(middle, radius)| {
+            let along = (middle.x - a.x) * (b.x - a.x) + (middle.y - a.y) * (b.y - a.y);
+            let closest = between(a, b, (along / a.distance(b).powi(2)).clamp(0.0, 1.0));
+            closest.distance(middle) < radius + margin
+        })
 }
 
 fn touch(a: Point, b: Point) -> bool {
@@ -402,6 +437,28 @@ mod tests {
                         let is_on = lies_in(island.middle, island.size);
                         assert_eq!(is_on, island.nodes.contains(id), "{case}");
                     }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn on_a_phone_no_link_passes_behind_a_third_otter() {
+        for groups in (3..=9).flat_map(|nodes| groupings(nodes, 9)) {
+            for aspect in [Aspect::Tall, Aspect::Short] {
+                let layout = Layout::new(&groups, aspect, &Moved::default());
+                let ids = groups.concat();
+                let pairs = ids.iter().flat_map(|a| ids.iter().map(|b| (*a, *b)));
+                let is_left_out = |a, b| layout.are_apart(a, b) && layout.is_obstructed(a, b);
+                for (from, to) in pairs.filter(|(a, b)| a != b && !is_left_out(*a, *b)) {
+                    let (a, b) = layout.link(from, to);
+                    let covers = |otter: Point| {
+                        let mut way = (0..=50).map(|step| between(a, b, f64::from(step) / 50.0));
+                        let head = otter.plus(0.0, -53.0);
+                        way.any(|it| it.distance(otter) < 48.0 || it.distance(head) < 21.0)
+                    };
+                    let mut others = layout.nodes.iter().filter(|it| it.0 != from && it.0 != to);
+                    assert!(!others.any(|it| covers(it.1)), "{from}-{to} {layout:?}");
                 }
             }
         }

@@ -8,8 +8,6 @@ pub mod clusters;
 pub mod command;
 pub mod derived;
 pub mod export_format;
-#[cfg(test)]
-mod first_look;
 pub mod i18n;
 pub mod layout;
 pub mod live;

@@ -37,7 +37,7 @@ pub use self::claims::cards::{News, Storage};
 pub use self::claims::copies::Copies;
 pub use self::claims::headline::Move;
 pub use self::claims::islands::IslandLabel;
-pub use self::claims::log_table::{Cell, Fate, LogRow};
+pub use self::claims::log_table::{Cell, Column, Fate, LogRow};
 pub use self::claims::messages::{Parcel, Ways};
 pub use self::claims::threads::{Thread, Tie};
 use self::clients::console::Console;
@@ -83,8 +83,6 @@ use crate::view_state::Selection;
 /// The first cluster that a visitor sees.
 pub const NODES: u8 = 5;
 pub const SEED: u64 = 42;
-/// The slowest and the fastest speed, as powers of two of real time.
-pub const SPEEDS: core::ops::RangeInclusive<i32> = -9..=6;
 /// The limit of events in one frame, which keeps a frame short at any speed.
 const FRAME_EVENTS: u64 = 1_500;
 
@@ -254,25 +252,15 @@ impl Model {
         }
         self.work(ms);
         if self.playback.playing && !self.course.shows_list() && self.ui.sheet.is_none() {
-            self.play(ms);
+            self.play(ms.clamp(0.0, 100.0) * 1_000.0);
             self.after_change();
         }
         self.judge_when_due(ms);
     }
 
-    fn play(&mut self, ms: f64) {
-        let us = ms.clamp(0.0, 100.0) * 1_000.0;
-        if self.playback.auto_speed || self.course.learning {
-            self.play_events(us);
-        } else {
-            let target = self.playback.after(self.run.now(), us);
-            self.run.advance(target, FRAME_EVENTS);
-        }
-    }
-
     /// Plays event by event, because each can change the speed, and a lesson acts and stops at the very moment for which it
     /// waits. `left` is the wall time in microseconds.
-    fn play_events(&mut self, mut left: f64) {
+    fn play(&mut self, mut left: f64) {
         for _ in 0..FRAME_EVENTS {
             let done = self.run.interventions().len();
             let is_directed = self.direct();
@@ -297,7 +285,7 @@ impl Model {
             }
             let known = self.run.journal().len();
             self.run.step();
-            let took = (self.run.now().0 - from.0) as f64 / f64::from(self.playback.speed).exp2();
+            let took = (self.run.now().0 - from.0) as f64 / self.playback.rate();
             left -= took;
             self.judge_attempt();
             self.follow_events(took);
@@ -395,7 +383,7 @@ impl Model {
                 let next = self.next_message(forward);
                 self.select(next.map(Selection::Message));
             }
-            Ui::ScrollLog(by) => self.ui.log_back = self.ui.log_back.saturating_add_signed(by),
+            Ui::ToggleEntries => self.ui.all_entries = !self.ui.all_entries,
             Ui::Language(lang) => self.words = Words::new(lang),
             Ui::Help(on) => self.ui.help = on,
             Ui::ExportMenu(on) => self.ui.export_menu = on,
@@ -476,7 +464,6 @@ impl Model {
         self.sliders = initial_sliders(&self.run);
         self.stage.moved = Moved::default();
         self.leave_course();
-        self.ui.log_back = 0;
         self.diagram.left_edge = None;
         self.ui.notice = None;
         (self.replay, self.recorded) = (None, None);

@@ -26,6 +26,11 @@ pub(crate) fn fragment() -> String {
     hash.unwrap_or_default()
 }
 
+/// Whether the address asks for the page without its header.
+pub(crate) fn is_embedded() -> bool {
+    fragment().starts_with("#/embed/")
+}
+
 /// The address of what is shown; empty for the run that every visit begins with.
 pub(crate) fn place(model: &Model) -> String {
     if model.shows_live() {
@@ -64,9 +69,7 @@ pub(crate) fn place(model: &Model) -> String {
         None if model.course.learning && model.course.rules_first => "#/rule".to_owned(),
         None if model.course.learning => "#/learn".to_owned(),
         // A recording is in a file, and no address leads there.
-        None if model.recorded.is_some()
-            || model.run.interventions().is_empty() && model.origin.is_first_run =>
-        {
+        None if model.recorded.is_some() || !model.is_touched() && model.origin.is_first_run => {
             let place = match model.live {
                 _ if model.shows_tree() => TREE,
                 Some(_) if model.dev.is_none() => PLAYGROUND,

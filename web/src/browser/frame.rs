@@ -71,7 +71,7 @@ fn request(closure: &Next) {
     }
 }
 
-/// Tells the model how much room the stage has, if the page has one.
+/// Tells the model how much room the stage and the logs have, if the page has a stage.
 fn measure(handle: &ModelHandle) {
     let size = |id| element(id).map(|it| at(it.client_width().into(), it.client_height().into()));
     let Some(frame) = size("stage-frame") else {
@@ -86,7 +86,13 @@ fn measure(handle: &ModelHandle) {
         is_narrow,
         least_text,
     });
-    if (aspect, room) != (handle.read().stage.aspect, handle.read().stage.room) {
+    let known = handle.read().ui.log_width;
+    let log_width = size("logs")
+        .map(|it| it.x as usize)
+        .filter(|it| *it > 0)
+        .or(known);
+    if (aspect, room, log_width) != (handle.read().stage.aspect, handle.read().stage.room, known) {
+        handle.write().ui.log_width = log_width;
         handle.write().stage.aspect = aspect;
         handle.write().stage.room = room;
         handle.act(Ui::Refresh);

@@ -66,7 +66,7 @@ fn show(handle: &ModelHandle, notice: Notice) {
 /// Opens what the address says, now or as soon as the browser has unpacked it.
 pub(crate) fn open_address(handle: &ModelHandle) {
     let asked = fragment();
-    handle.write().ui.embedded = asked.starts_with("#/embed/");
+    handle.write().ui.embedded = address::is_embedded();
     handle.write().update(Ui::Refresh);
     handle.write().ui.sheet = sheet(&asked);
     handle.write().origin.matching_page = None;

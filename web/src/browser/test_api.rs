@@ -28,6 +28,7 @@ pub(crate) fn expose(handle: &ModelHandle) {
     set("events", number(|model| model.events() as f64));
     set("digest", digest(handle));
     set("seek", seek(handle));
+    set("speed", speed(handle));
     set("runUntil", run_until(handle));
     set("load", load(handle));
     set("export", exporter(handle));
@@ -60,6 +61,18 @@ fn seek(handle: &ModelHandle) -> JsValue {
         handle.read().run.now().0 as f64
     };
     Closure::<dyn Fn(f64) -> f64>::new(seek).into_js_value()
+}
+
+/// Gives the speed as a power of two of real time. An argument fixes it first.
+fn speed(handle: &ModelHandle) -> JsValue {
+    let handle = handle.clone();
+    let speed = move |fixed: Option<i32>| {
+        if let Some(speed) = fixed {
+            handle.act(Travel::Speed(speed.clamp(-9, 6)));
+        }
+        handle.read().playback.speed
+    };
+    Closure::<dyn Fn(Option<i32>) -> i32>::new(speed).into_js_value()
 }
 
 /// Runs until something happens, and gives whether it did.

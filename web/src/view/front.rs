@@ -1,8 +1,8 @@
-//! The first screen: the stage with the four actions, and below it the visitor's writes and the elections. With real nodes a
-//! chart takes the place of the logs. The ZooKeeper stage needs the room for itself.
+//! The first screen: the stage with the four actions, and below it the logs. With real nodes, a chart and the
+//! elections take their place. The ZooKeeper stage needs the room for itself.
 
 mod chart;
-mod elections;
+pub(crate) mod elections;
 
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
@@ -20,12 +20,11 @@ use crate::view::stage::Stage;
 pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
     let is_real = model.shown_dev().is_some();
     let writes = if is_real {
-        html! { <Chart ..of(Part::Logs) /> }
+        html! { <><Chart ..of(Part::Logs) /><Elections ..of(Part::Story) /></> }
     } else {
         html! { <Logs ..of(Part::Logs) /> }
     };
-    let strip = (!model.shows_tree())
-        .then(|| html! { <div class="strip">{ writes }<Elections ..of(Part::Story) /></div> });
+    let strip = (!model.shows_tree()).then(|| html! { <div class="strip">{ writes }</div> });
     // The play bar comes with the diagram, and has the same controls.
     let corner = match (is_real, model.diagram.open) {
         (true, _) => html! { { model.words.get("front-click") } },

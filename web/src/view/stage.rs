@@ -14,17 +14,17 @@ mod tree;
 
 use otterkeeper_sim::sim::FlightId;
 use otterkeeper_web_model::layout::geometry::Point;
-use otterkeeper_web_model::state::{Learn, Model, Move, SMALL_TEXT, Ui};
+use otterkeeper_web_model::state::{Learn, Model, SMALL_TEXT, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use self::otter::{Otter, OtterProps};
 pub(crate) use self::otter::{form, head};
 use self::pointer::Grip;
+pub(crate) use self::tree::colour;
 use crate::browser::dom;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::controls::scenes;
-use crate::view::lesson::sheets::server_link;
 use crate::view::panels::runs::compare::ghosts;
 
 #[component]
@@ -118,14 +118,13 @@ fn headline(handle: &ModelHandle, model: &Model) -> Html {
         Some(html! { <>{ &text[..start] }<span {class}>{ &text[start..end] }</span>{ &text[end..] }</> })
     });
     let is_paused = model.shows_tree() && !model.playback.playing;
-    let is_new = model.is_simulated() && headline.next == Some(Move::Kill);
     let invitation = headline.invites.then(|| html! {
         <button class="link" data-testid="hint-lesson" onclick={handle.on(Learn::Begin("problem".into()))}>{ words.get("news-lesson") }</button>
     });
     html! {
         <div class={classes!("headline", model.broken_guarantee().map(|_| "alarm"))} data-testid="headline">
             <h2>{ named.unwrap_or_else(|| html! { { text } }) }</h2>
-            <p data-testid={is_paused.then_some("paused")}>{ headline.detail }{ " " }{ for invitation }{ for is_new.then(|| server_link(model)) }</p>
+            <p data-testid={is_paused.then_some("paused")}>{ headline.detail }{ " " }{ for invitation }</p>
         </div>
     }
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 
 import { mainTest, test } from "../../support/suite.mjs";
-import { ahead, inSight, legible, says, uncovered } from "../../support/tab.mjs";
+import { ahead, inSight, legible, quick, says, uncovered } from "../../support/tab.mjs";
 
 const SECOND = 1_000_000;
 const CHALLENGES = new URL("../../../../www/challenges/", import.meta.url);
@@ -25,7 +25,7 @@ export function games({ open, home, browser }) {
       assert.equal(lessons.length, readdirSync(new URL("../lessons/", CHALLENGES)).length);
       if (!device.width) await inSight(page, lessons);
       await page.getByTestId("challenge-crown").click();
-      for (let faster = 0; faster < 7; faster += 1) await page.keyboard.press("]");
+      await quick(page, 3);
       for (const file of FILES) {
         for (const move of readFileSync(file, "utf8").match(/^#! (.*)/m)[1].split(" ")) {
           await page.waitForSelector('[data-testid="challenge"][data-state="ready"]');
@@ -55,7 +55,7 @@ export function games({ open, home, browser }) {
     await page.waitForSelector('#node-4[data-value="crab"]');
     await page.getByTestId("challenge-hint").click();
     await page.getByTestId("challenge-text").getByText("whose log is behind").waitFor();
-    for (let faster = 0; faster < 4; faster += 1) await page.keyboard.press("]");
+    await quick(page, 0);
     await page.getByTestId("challenge-solution").click();
     await page.getByTestId("challenge-text").getByText("No guarantee broke").waitFor();
     await reads(page, "challenge-verdict", "The solution: Reconnect (4), Isolate (1), Time out (4).");
@@ -74,8 +74,9 @@ export function games({ open, home, browser }) {
     await page.getByTestId("menu-pause").click();
     await ahead(page, 6 * SECOND);
     await reads(page, "guest-A", "session expired");
-    await page.getByTestId("snapped").waitFor();
-    await page.getByTestId("move-store-late").click();
+    await says(page, "A is frozen and still believes");
+    assert.equal(await page.getByTestId("thread").count(), 0);
+    await page.locator('.go[data-testid="move-store-late"]').click();
     await page.getByTestId("storage").getByTestId("rejected").waitFor();
     await reads(page, "storage", "v2 (by B)");
     await says(page, "The storage rejected A");
@@ -103,7 +104,7 @@ export function games({ open, home, browser }) {
     await reads(page, "guest-A", "cut off");
     await page.getByTestId("guest-B").getByTestId("master").waitFor();
     assert.equal(await page.getByTestId("master").count(), 1);
-    await reads(page, "guest-D", /^sees [BC] [BC]$/);
+    await reads(page, "guest-D", "sees B C");
     await choose("guest-A", "isolate");
     await reads(page, "guest-A", "waiting its turn");
     await choose("guest-B", "kill");
@@ -113,10 +114,9 @@ export function games({ open, home, browser }) {
     await page.context().close();
   });
 
-  test("the first screen and the last lesson lead to a real cluster", async () => {
-    for (const address of ["", "#/learn/cap/99?screen=break"]) {
+  test("the list of lessons and the last lesson lead to a real cluster", async () => {
+    for (const address of ["#/learn", "#/learn/cap/99?screen=break"]) {
       const page = await visit(address);
-      if (!address) await ahead(page, SECOND);
       await page.getByTestId("run-server").click();
       await page.getByTestId("sheet").getByText("cargo xtask play").waitFor();
       await page.context().close();

@@ -1,7 +1,7 @@
 //! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients wait beyond it. A wide frame
 //! has the tree spread out above a row of clients, a tall one an outline beside a column.
 
-use otterkeeper_sim::service::tree::Tree;
+use otterkeeper_sim::service::tree::{Tree, Znode};
 
 use super::Aspect;
 use super::space::Space;
@@ -39,22 +39,32 @@ pub struct TreeLayout {
 
 impl TreeLayout {
     /// The `deleted` znodes keep their places, unless that leaves a living one without room.
-    pub fn new(tree: Option<&Tree>, deleted: &[&str], cards: usize, aspect: Aspect) -> Self {
+    /// A directory in `places` always has room for that many children, and for no more.
+    pub fn new(
+        tree: Option<&Tree>,
+        deleted: &[Znode<'_>],
+        places: &[(&str, usize)],
+        cards: usize,
+        aspect: Aspect,
+    ) -> Self {
         let is_tall = aspect == Aspect::Tall;
         let mut walk = Walk {
             is_tall,
             deleted,
+            places,
             boxes: Vec::new(),
             leaves: 0,
+            rows: 0,
+            lowest: 110.0,
         };
         if let Some(tree) = tree {
             walk.children(tree, "/", 0);
         }
         if !deleted.is_empty() && walk.boxes.iter().any(|one| one.path.is_empty()) {
-            return Self::new(tree, &[], cards, aspect);
+            return Self::new(tree, &[], places, cards, aspect);
         }
         let (mut boxes, leaves) = (walk.boxes, walk.leaves as f64);
-        let lowest = boxes.iter().map(|one| one.middle.y).fold(110.0, f64::max);
+        let lowest = walk.lowest;
         let count = cards as f64;
         let (size, card_size, shift) = match is_tall {
             true => {
@@ -184,9 +194,12 @@ impl TreeLayout {
 /// Places znodes relative to the raft and to the first leaf.
 struct Walk<'a> {
     is_tall: bool,
-    deleted: &'a [&'a str],
+    deleted: &'a [Znode<'a>],
+    places: &'a [(&'a str, usize)],
     boxes: Vec<Box>,
     leaves: usize,
+    rows: usize,
+    lowest: f64,
 }
 
 impl Walk<'_> {
@@ -195,7 +208,7 @@ impl Walk<'_> {
         // Sorting all of a large directory several times a second would take too long.
         const SORTED: usize = 200;
         let children = tree.children(path).filter(|it| it.path() != "/zookeeper");
-        let mut children: Vec<&str> = children.take(SORTED).map(|it| it.path()).collect();
+        let mut children = Vec::from_iter(children.take(SORTED).map(|it| order(&it)));
         let unsorted = match (children.len(), tree.get(path)) {
             (SORTED, Some(znode)) => {
                 let all = usize::try_from(znode.stat().num_children).unwrap_or_default();
@@ -203,18 +216,16 @@ impl Walk<'_> {
             }
             _ => 0,
         };
-        let is_child = |child: &&&str| split(child).0 == path.trim_end_matches('/');
-        children.extend(self.deleted.iter().filter(is_child));
-        children.sort_by_key(|child| (sequence(split(child).1).map(|it| it.1), *child));
+        let is_child = |it: &&Znode<'_>| split(it.path()).0 == path.trim_end_matches('/');
+        children.extend(self.deleted.iter().filter(is_child).map(order));
+        children.sort_unstable();
+        let room = self.places.iter().find(|it| it.0 == path).map(|it| it.1);
         let mut placed = Vec::new();
-        for (place, child) in children.iter().enumerate() {
-            let used = if self.is_tall {
-                self.boxes.len()
-            } else {
-                self.leaves
-            };
+        for (place, (.., child)) in children.iter().enumerate() {
+            let used = if self.is_tall { self.rows } else { self.leaves };
             let left = children.len() - place + unsorted;
-            let is_count = depth == DEPTH || 1 < left && (4 <= place || 7 <= used);
+            let is_last = room.map_or(place >= 4 || used >= 7, |room| place + 1 == room);
+            let is_count = depth == DEPTH || left > 1 && is_last;
             let (path, name) = match is_count {
                 true => (String::new(), format!("+{left}")),
                 false => ((*child).to_owned(), short(split(child).1, depth)),
@@ -224,35 +235,56 @@ impl Walk<'_> {
                 break;
             }
         }
+        for _ in placed.len()..room.unwrap_or(0) {
+            self.next_spot(depth);
+            self.leaves += 1;
+        }
         placed
     }
 
+    /// Takes the next row of the outline, or gives the place of the next leaf at this depth.
+    fn next_spot(&mut self, depth: usize) -> Point {
+        let spot = if self.is_tall {
+            at(58.0 + depth as f64 * 16.0, 72.0 + self.rows as f64 * 47.0)
+        } else {
+            at(self.leaves as f64 * 152.0, 88.0 + depth as f64 * 76.0)
+        };
+        self.rows += 1;
+        self.lowest = self.lowest.max(spot.y);
+        spot
+    }
+
     fn place(&mut self, tree: &Tree, path: String, name: String, depth: usize) -> usize {
-        let (index, level) = (self.boxes.len(), depth as f64);
-        let (middle, parent) = Default::default();
+        let index = self.boxes.len();
+        let before = self.leaves;
+        let mut middle = self.next_spot(depth);
         self.boxes.push(Box {
             path: path.clone(),
             name,
             middle,
-            parent,
+            parent: Point::default(),
         });
         let below = match path.is_empty() {
             true => Vec::new(),
             false => self.children(tree, &path, depth + 1),
         };
-        let x = |child: Option<&usize>| child.map(|child| self.boxes[*child].middle.x);
-        let middle = match x(below.first()).zip(x(below.last())) {
-            _ if self.is_tall => at(58.0 + level * 16.0, 72.0 + index as f64 * 47.0),
-            Some((first, last)) => at(f64::midpoint(first, last), 88.0 + level * 76.0),
-            None => at(self.leaves as f64 * 152.0, 88.0 + level * 76.0),
-        };
-        self.leaves += usize::from(below.is_empty());
+        self.leaves = self.leaves.max(before + 1);
+        if !self.is_tall {
+            middle.x += (self.leaves - before - 1) as f64 * 76.0;
+        }
         self.boxes[index].middle = middle;
         for child in below {
             self.boxes[child].parent = middle;
         }
         index
     }
+}
+
+/// Znodes stand in the order of their numbers, of their arrival if ephemeral, or of their names.
+fn order<'a>(znode: &Znode<'a>) -> (Option<u64>, u64, &'a str) {
+    let (path, stat) = (znode.path(), znode.stat());
+    let arrival = u64::from(stat.ephemeral_owner.0 != 0) * stat.czxid.0;
+    (sequence(split(path).1).map(|it| it.1), arrival, path)
 }
 
 /// The parent of a path, which is empty for the root, and its name.
@@ -311,7 +343,7 @@ mod tests {
         }
         model.update(Travel::To(Span::from_ms(3_000)));
         for (aspect, jobs) in [(Aspect::Wide, 4), (Aspect::Tall, 1)] {
-            let layout = TreeLayout::new(model.newest_tree(), &[], 3, aspect);
+            let layout = TreeLayout::new(model.newest_tree(), &[], &[], 3, aspect);
             let names: Vec<&str> = layout.boxes.iter().map(|one| &*one.name).collect();
             assert_eq!(names[..7], ["/a", "b", "c", "d", "+1", "/q", "job-0"]);
             assert_eq!(names[6 + jobs..], [format!("+{}", 12 - jobs)]);

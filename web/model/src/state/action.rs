@@ -63,8 +63,8 @@ pub enum Ui {
     SelectMessage {
         forward: bool,
     },
-    /// Scrolls the log table by so many entries into the past.
-    ScrollLog(i64),
+    /// Labels every entry of the logs, or only writes and conflicts.
+    ToggleEntries,
     Language(Lang),
     Help(bool),
     /// Opens or closes the menu of export formats.
@@ -137,10 +137,10 @@ pub enum Panel {
 pub enum Travel {
     Play(bool),
     TogglePlay,
-    /// Sets the speed to a power of two of real time.
+    /// Plays slower (-1) or faster (1) than normal (0).
+    Pace(i32),
+    /// For tests and measurements: fixes the speed at a power of two of real time.
     Speed(i32),
-    /// Lets the speed follow the events, or keeps it as it is.
-    ToggleAutoSpeed,
     StepForward,
     StepBack,
     /// Goes to the next or the previous important event.

@@ -8,13 +8,18 @@ mod scene_tests;
 mod tests;
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::recipe::RecipeCommand;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind};
 use otterkeeper_sim::request::Request;
 use otterkeeper_sim::sim::{ClientId, SimAction};
 
+use super::origin::OPENING;
 use super::{Game, Model, Run};
 use crate::boards::{self, Board, Button};
 use crate::sentence::client_name;
+
+/// How far a press in a scene may skip ahead: more than a session takes to expire.
+const PATIENCE: Span = Span::from_ms(8_000);
 
 /// A button, with one of its targets if it has any.
 pub struct Choice {
@@ -43,6 +48,7 @@ impl Model {
                 self.make_move(&id);
             }
             (Game::Press(id), None) => {
+                self.skip_to_cue(&id);
                 self.press(&id);
             }
             (Game::Pick(button), Some(attempt)) => attempt.picked = Some(button),
@@ -85,22 +91,31 @@ impl Model {
         self.run.take_lost();
     }
 
-    /// Keeps a rewind out of a scene's setup, where an action would lose the application.
+    /// How many interventions set up the scene or the first screen.
+    fn setup_len(&self) -> usize {
+        let opening = if self.run.is_classic { OPENING } else { 0 };
+        self.scene().map_or(opening, Board::setup_len)
+    }
+
+    /// Keeps a rewind out of the setup, where an action would lose the application.
     pub(super) fn skip_setup(&mut self) {
-        let setup = self
-            .scene()
-            .map_or(0, Board::setup_len)
-            .min(self.run.current().interventions.len());
+        let setup = self.setup_len().min(self.run.current().interventions.len());
         while self.run.interventions().len() < setup && self.run.step() {}
     }
 
-    /// Whether the run has interventions beyond those that set its scene up.
+    /// Whether the run has interventions beyond its setup.
     pub fn is_touched(&self) -> bool {
-        self.run.interventions().len() > self.scene().map_or(0, Board::setup_len)
+        self.run.interventions().len() > self.setup_len()
     }
 
     /// All that the buttons of the challenge or the scene offer.
     pub fn choices(&self) -> Vec<Choice> {
+        let mut choices = self.all_choices();
+        choices.retain(|it| !it.button.is_retired);
+        choices
+    }
+
+    fn all_choices(&self) -> Vec<Choice> {
         let attempt = self.course.attempt.as_ref();
         let board = attempt.map(|it| it.board).or_else(|| self.scene());
         let (sim, mut choices) = (self.sim(), Vec::new());
@@ -144,6 +159,7 @@ impl Model {
                     nodes: Vec::new(),
                     client: None,
                     is_possible: script.is_empty()
+                        || self.has_candidate(script)
                         || script.split(';').any(|it| self.is_possible(it)),
                     script: script.to_owned(),
                 });
@@ -152,12 +168,38 @@ impl Model {
         choices
     }
 
+    /// Whether a script is aimed at the holder of something, and a client can become that.
+    fn has_candidate(&self, script: &str) -> bool {
+        let running = self.sim().clients().filter(|it| it.attached && !it.paused);
+        let mut recipes = running.flat_map(|it| self.sim().standings(it.id));
+        recipes.any(|(kind, path, _)| {
+            kind != RecipeKind::Producer && script.starts_with(&format!("awake {path} "))
+        })
+    }
+
+    /// Skips ahead if a press in a scene comes too early: during a handover, or before the lock of
+    /// a frozen holder has moved on.
+    fn skip_to_cue(&mut self, id: &str) {
+        let Some(choice) = self.possible(id) else {
+            return;
+        };
+        let is_early = |model: &Self| match model.meant(&choice.script)[..] {
+            [] => true,
+            [SimAction::ResumeClient(_)] => model.stale_holder().is_none(),
+            _ => false,
+        };
+        let end = self.run.now() + PATIENCE;
+        while is_early(self) && self.run.now() < end && self.run.step() {}
+    }
+
+    fn possible(&self, id: &str) -> Option<Choice> {
+        let mut choices = self.all_choices().into_iter();
+        choices.find(|it| it.id == id && it.is_possible)
+    }
+
     /// Runs the script of a choice, and returns its button, unless that is impossible now.
     fn press(&mut self, id: &str) -> Option<&'static Button> {
-        let choice = self
-            .choices()
-            .into_iter()
-            .find(|it| it.id == id && it.is_possible)?;
+        let choice = self.possible(id)?;
         for line in choice.script.split(';') {
             let done = self.run.interventions().iter();
             let count = done.filter(|one| carries_value(&one.intervention)).count() + 1;

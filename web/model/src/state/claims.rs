@@ -6,6 +6,7 @@ mod application;
 pub(super) mod calls;
 pub(super) mod cards;
 pub(super) mod copies;
+pub(super) mod election;
 pub(super) mod headline;
 pub(super) mod islands;
 pub(super) mod label;

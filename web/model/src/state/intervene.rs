@@ -121,7 +121,6 @@ impl Model {
                 let sides = self.sides(leader);
                 let clients = self.open_clients(&sides);
                 (self.playback.stops_at_two_leaders, self.stage.moved) = (true, Moved::default());
-                self.console.split_writer = clients.first().copied();
                 let mut split = self.cut(between(&sides));
                 if let [writer, _] = clients[..] {
                     self.ensure_value(writer);

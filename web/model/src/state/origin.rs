@@ -1,5 +1,16 @@
 //! Where the run comes from: the start of the visit, or a link.
 
+use otterkeeper_sim::request::{CreateMode, Op, Request};
+use otterkeeper_sim::sim::{ClientId, Sim, SimAction};
+
+use super::clients::writes::word;
+use super::{Model, OTTER, Run};
+
+/// The client that writes the first value. It has the last letter, and leaves A to the visitor.
+const WRITER: ClientId = ClientId(26);
+/// How many interventions that takes.
+pub(super) const OPENING: usize = 3;
+
 /// Where the run comes from.
 pub struct Origin {
     /// Whether this is the run that every visit begins with.
@@ -32,5 +43,42 @@ impl Origin {
     /// Forgets what belongs to the old run.
     pub(super) fn reset(&mut self) {
         (self.is_first_run, self.note, self.opened_with) = (false, None, None);
+    }
+}
+
+impl Model {
+    /// Starts the run that every visit begins with. Among all panels, that is the servers' own Raft
+    /// in its first election. The first screen has a leader and a value instead.
+    pub fn begin(&mut self) {
+        let (nodes, seed) = self.origin.first_run;
+        if self.ui.more && !self.ui.embedded {
+            self.reset(Run::new(nodes, seed));
+            self.run_to_first_election();
+        } else {
+            self.reset(Run::classic(nodes, seed));
+            self.write_first_value();
+        }
+        self.origin.is_first_run = true;
+        self.playback.start();
+        self.after_change();
+    }
+
+    fn write_first_value(&mut self) {
+        self.run_to_first(|sim| sim.leader().is_some());
+        let Some(node) = self.leader() else { return };
+        let client = WRITER;
+        let value = Some(word(0).into_bytes().into());
+        let request = Request::Write(Op::create(OTTER, value, CreateMode::Persistent));
+        self.run.act(SimAction::OpenClient { client, node });
+        self.run.act(SimAction::Client { client, request });
+        self.run_to_first(|sim| sim.clients().all(|it| it.pending == 0));
+        self.run.act(SimAction::CloseClient(client));
+        let is_settled = |sim: &Sim| {
+            let last = sim.node(node).map(|it| it.last().index);
+            let has_all = |id| sim.node(id).map(|it| it.applied()) == last;
+            sim.clients().next().is_none() && sim.nodes().all(has_all)
+        };
+        self.run_to_first(is_settled);
+        self.run.take_lost();
     }
 }

@@ -8,20 +8,29 @@ pub(super) mod until;
 
 use otterkeeper_sim::base::time::Span;
 
-use super::{SPEEDS, Until};
+use super::Until;
+use super::claims::election::Ballot;
 
 /// 1/16 of real time: an election takes about four seconds.
 const SPEED: i32 = -4;
+/// The factor between one pace and the next.
+const PACE_FACTOR: f64 = 3.0;
 
 /// Whether and how fast time passes.
 pub struct Playback {
     pub playing: bool,
     /// Whether a new run waits for the visitor, who prefers reduced motion.
     pub starts_paused: bool,
-    /// The speed as a power of two of real time.
+    /// The speed that suits the present events, as a power of two of real time.
     pub speed: i32,
-    /// Whether the speed follows the events.
-    pub auto_speed: bool,
+    /// The visitor's choice: slower (-1), normal (0) or faster (1).
+    pub pace: i32,
+    /// Whether a test has fixed the speed.
+    is_fixed: bool,
+    /// The stage of the election that is being told, and how many interventions came before.
+    told: Option<(Ballot, usize)>,
+    /// The rate at which that stage lasts as long as its sentence takes to read.
+    readable: Option<f64>,
     /// For how long nothing has happened, in microseconds of wall time.
     calm_us: f64,
     /// The part of a microsecond that the last frame left over, in virtual time.
@@ -39,7 +48,10 @@ impl Default for Playback {
             playing: true,
             starts_paused: false,
             speed: SPEED,
-            auto_speed: true,
+            pace: 0,
+            is_fixed: false,
+            told: None,
+            readable: None,
             calm_us: 0.0,
             rest: 0.0,
             until: Until::Leader,
@@ -55,17 +67,21 @@ impl Playback {
         self.playing = !self.starts_paused;
     }
 
+    /// How much virtual time passes in one unit of wall time.
+    pub(super) fn rate(&self) -> f64 {
+        self.readable.unwrap_or(f64::from(self.speed).exp2()) * PACE_FACTOR.powi(self.pace)
+    }
+
     /// The time that is reached from `now` in `us` of wall time at the current speed.
     pub(super) fn after(&mut self, now: Span, us: f64) -> Span {
-        let us = us * f64::from(self.speed).exp2() + self.rest;
+        let us = us * self.rate() + self.rest;
         self.rest = us.fract();
         Span(now.0 + us as u64)
     }
 
     /// Sets a fixed speed, which no longer follows the events.
-    fn set_speed(&mut self, speed: i32) {
-        self.auto_speed = false;
-        self.speed = speed.clamp(*SPEEDS.start(), *SPEEDS.end());
+    const fn fix_speed(&mut self, speed: i32) {
+        (self.speed, self.is_fixed, self.readable) = (speed, true, None);
     }
 
     /// Stops time until the visitor acts. The visitor's own pause lasts beyond that.
@@ -77,5 +93,6 @@ impl Playback {
     /// Forgets what belongs to the old run.
     pub(super) const fn reset(&mut self) {
         (self.stops_at_two_leaders, self.is_held, self.rest) = (false, false, 0.0);
+        (self.told, self.readable) = (None, None);
     }
 }

@@ -4,7 +4,7 @@ use otterkeeper_sim::config::Flaw;
 use otterkeeper_sim::sim::Property;
 use otterkeeper_sim::sim::judge::Judgement;
 
-use super::{Model, Run};
+use super::Model;
 use crate::boards;
 use crate::view_state::Tab;
 
@@ -12,15 +12,13 @@ impl Model {
     /// Goes back to the sandbox that every visit begins with.
     pub fn return_to_first_run(&mut self) {
         self.leave_course();
-        if !self.origin.is_first_run || !self.run.interventions().is_empty() {
-            self.reset(Run::new(self.origin.first_run.0, self.origin.first_run.1));
-            self.run_to_first_election();
-            (self.origin.is_first_run, self.origin.has_returned) = (true, true);
-            self.playback.start();
+        if !self.origin.is_first_run || self.is_touched() {
+            self.begin();
+            self.origin.has_returned = true;
         }
     }
 
-    /// Shows the raft or the tree, with the visitor's own run if there is one.
+    /// Shows a scene, or the raft with the visitor's own run if there is one.
     pub(super) fn enter_sandbox(&mut self, tree: bool) {
         let is_borrowed = if self.scene().is_some() {
             !tree
@@ -33,7 +31,7 @@ impl Model {
         self.leave_course();
         self.stage.is_tree = tree;
         if self.shows_tree()
-            && self.tree_layout().0.boxes.is_empty()
+            && self.scene().is_none()
             && let Some(first) = boards::scenes().next()
         {
             self.open_scene(first.name());
@@ -75,7 +73,8 @@ impl Model {
             .settings()
             .planted
             .filter(|_| self.is_simulated())?;
-        // The first lesson teaches Raft as its paper has it, which is without PreVote.
-        (bug != Flaw::NoPreVote || self.course.lesson.is_none()).then_some(bug)
+        // The first screen and the first lesson show Raft as its paper has it, without PreVote.
+        let is_meant = self.run.is_classic || self.course.lesson.is_some();
+        (bug != Flaw::NoPreVote || !is_meant).then_some(bug)
     }
 }

@@ -8,12 +8,21 @@ use super::*;
 use crate::command::{self, Line};
 use crate::view_state::Tab;
 
+impl Model {
+    /// What a visitor sees first.
+    pub(crate) fn first_screen(nodes: u8, seed: u64) -> Self {
+        let mut model = Self::new(nodes, seed, Lang::En);
+        model.begin();
+        model
+    }
+}
+
 fn led() -> Model {
     let mut model = Model::new(5, 42, Lang::En);
     model.playback.playing = false;
     assert!(
         model.leader().is_none(),
-        "the page begins in the middle of an election"
+        "a new run begins in the middle of an election"
     );
     assert!(model.run_until(Until::Leader));
     model
@@ -423,10 +432,64 @@ fn an_action_resumes_time_unless_the_visitor_paused() {
             let mut model = split();
             model.update(Travel::Play(plays));
             model.update(stop.clone());
-            model.update(Travel::Speed(-2));
+            model.update(Travel::Pace(1));
             assert!(!model.playback.playing);
             model.update(Client::Write(None));
             assert_eq!(model.playback.playing, plays);
         }
     }
+}
+
+#[test]
+fn the_first_screen_opens_on_a_leader_and_a_value_that_no_undo_takes_back() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.update(Travel::Undo);
+    assert!(model.headline().invites && !model.is_touched() && model.guests().is_empty());
+    assert!(
+        model
+            .sim()
+            .nodes()
+            .all(|id| model.held_by(id).unwrap() == "kelp")
+    );
+    model.update(Intervene::KillLeader);
+    let reader = opened(&model.shared_run().fragment());
+    assert_eq!((reader.digest(), reader.planted()), (model.digest(), None));
+}
+
+#[test]
+fn a_split_stops_at_two_leaders_at_any_pace_and_after_a_link_or_a_rewind() {
+    let stop = |model: &mut Model| {
+        model.update(Travel::Play(true));
+        (0..1_000).for_each(|_| model.frame(100.0));
+        assert!(!model.playback.playing && model.old_leader().is_some());
+        model.digest()
+    };
+    for pace in [Travel::Pace(-1), Travel::Pace(1), Travel::Speed(6)] {
+        let mut model = Model::first_screen(NODES, SEED);
+        model.update(pace);
+        model.update(Intervene::SplitNetwork);
+        let (link, split) = (model.shared_run().fragment(), model.run.now());
+        let climax = stop(&mut model);
+        assert_eq!(stop(&mut opened(&link)), climax);
+        model.update(Travel::Scrub(split + Span(1)));
+        assert_eq!(stop(&mut model), climax);
+    }
+}
+
+#[test]
+fn no_label_in_flight_covers_a_face_or_a_tally() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.update(Intervene::KillLeader);
+    let mut labels = 0;
+    while model.leader().is_none() {
+        model.frame(50.0);
+        for parcel in model.parcels().iter().filter(|it| !it.text.is_empty()) {
+            labels += 1;
+            for (_, otter) in &model.layout().nodes {
+                let (x, y) = (parcel.spot.x - otter.x, parcel.spot.y - otter.y);
+                assert!(x.abs() > 60.0 || !(-98.0..-22.0).contains(&y), "{x} {y}");
+            }
+        }
+    }
+    assert!(labels > 100, "{labels}");
 }

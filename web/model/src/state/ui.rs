@@ -17,8 +17,8 @@ pub struct UiState {
     pub more: bool,
     /// Whether the page has its narrow layout.
     pub narrow: bool,
-    /// The width of the window, in pixels.
-    pub width: usize,
+    /// The width of the logs in pixels, once they have been drawn.
+    pub log_width: Option<usize>,
     /// Whether the page is embedded in another one, and so has no header.
     pub embedded: bool,
     /// The document that is shown instead of the cluster.
@@ -33,8 +33,8 @@ pub struct UiState {
     /// Whether the story shows small steps too.
     pub details: bool,
     pub heartbeats_hidden: bool,
-    /// How many columns the log table is scrolled back from the newest entry.
-    pub log_back: u64,
+    /// Whether the logs label every entry while all panels are open.
+    pub all_entries: bool,
 }
 
 impl UiState {

@@ -80,8 +80,7 @@ fn button(model: &Model, number: u64) -> Action {
 fn press_every_sequence(speed: i32, frames: u64) {
     let mut findings = Findings::default();
     for sequence in 0..256 {
-        let mut model = Model::new(NODES, SEED, Lang::En);
-        model.seek(Span::from_ms(500));
+        let mut model = Model::first_screen(NODES, SEED);
         model.update(Travel::Speed(speed));
         for place in 0..4 {
             model.update(button(&model, (sequence >> (2 * place)) & 3));
@@ -110,6 +109,9 @@ fn no_random_visitor_is_misled() {
     for seed in 0..visitors() {
         let mut rng = Rng::new(seed);
         let mut model = Model::new(pick(&mut rng, [5, 5, 3, 4, 7]), seed, Lang::En);
+        if seed % 2 == 0 {
+            model.begin();
+        }
         for _ in 0..ACTIONS {
             match rng.below(20) {
                 0..8 if !model.course.learning => model.update(button(&model, rng.below(4))),
@@ -216,7 +218,7 @@ fn go_elsewhere(model: &mut Model, rng: &mut Rng, findings: &mut Findings) {
             model.update(Learn::Sandbox {
                 tree: rng.chance(300),
             });
-            if was_taught && (model.sim().settings().planted.is_some() || !model.playback.playing) {
+            if was_taught && (model.planted().is_some() || !model.playback.playing) {
                 findings.add(model, "a lesson leaks into the sandbox", "");
             }
             if model.shows_tree() && model.tree_layout().0.boxes.is_empty() {

@@ -22,10 +22,11 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
         return html! {};
     }
     let words = &model.words;
-    let next = model
-        .headline()
-        .next
-        .filter(|_| model.course.lesson.is_none());
+    let next = match model.suggestion() {
+        Some(name) => (name == "heal").then_some(Move::Heal),
+        None => model.headline().next,
+    };
+    let next = next.filter(|_| model.course.lesson.is_none());
     let act = |(id, name, path): (&'static str, &'static str, &'static str),
                is: Move,
                detail: Result<String, &str>,
@@ -46,8 +47,14 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
             { undo(handle, &model) }
         </>
     });
+    // With real nodes and in lessons the process is killed, as from an otter's menu.
+    let unplugs = model.is_simulated() && !model.course.learning;
     let kill = act(
-        ("kill-leader", "dock-kill", KILL),
+        (
+            "kill-leader",
+            if unplugs { "dock-unplug" } else { "dock-kill" },
+            KILL,
+        ),
         Move::Kill,
         victim(&model),
         Intervene::KillLeader,

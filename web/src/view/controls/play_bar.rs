@@ -4,7 +4,7 @@
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::sim::EventDetail;
 use otterkeeper_web_model::i18n::seconds;
-use otterkeeper_web_model::state::{Lanes, Model, SPEEDS, Travel, weight};
+use otterkeeper_web_model::state::{Lanes, Model, Travel, weight};
 use yew::prelude::*;
 
 use crate::browser::dom::{self, element};
@@ -27,14 +27,6 @@ pub(crate) fn Time(props: &PanelProps) -> Html {
         let name = words.get(id);
         html! { <button key={id} class={classes!("btn", "icon", class)} data-testid={id} aria-label={name.clone()} title={name} onclick={props.handle.on(action)}>{ icon(path) }</button> }
     };
-    let speed = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: InputEvent| {
-            if let Some(speed) = dom::input(&event).and_then(|text| text.parse().ok()) {
-                handle.act(Travel::Speed(speed));
-            }
-        })
-    };
     let play = words.get(if model.playback.playing {
         "pause"
     } else {
@@ -51,11 +43,7 @@ pub(crate) fn Time(props: &PanelProps) -> Html {
                 { button("step", icon::NEXT, Travel::StepForward, "") }
                 { button("newest", icon::NEWEST, Travel::Newest, "wide-only") }
             </div>
-            <label class="speed"><span>{ words.get("speed") }</span>
-                <input type="range" data-testid="speed" aria-label={words.get("speed")} min={SPEEDS.start().to_string()} max={SPEEDS.end().to_string()} step="1" value={model.playback.speed.to_string()} oninput={speed} aria-valuetext={speed_name(model.playback.speed)} />
-                <output>{ speed_name(model.playback.speed) }</output>
-            </label>
-            <button class={classes!("btn", model.playback.auto_speed.then_some("on"))} data-testid="auto-speed" aria-pressed={model.playback.auto_speed.to_string()} title={words.get("speed-auto-what")} onclick={props.handle.on(Travel::ToggleAutoSpeed)}>{ words.get("speed-auto") }</button>
+            { pace(props, &model, "speed") }
             { track(props, &model) }
             <button class={classes!("btn", "icon", model.diagram.open.then_some("on"))} data-testid="diagram" aria-pressed={model.diagram.open.to_string()} aria-label={words.get("diagram")} title={words.get("diagram")} aria-keyshortcuts="V" onclick={props.handle.on(Lanes::Toggle)}>{ icon(icon::LANES) }</button>
             <output class="clock" id="clock" data-testid="clock" aria-live="off"></output>
@@ -73,23 +61,29 @@ pub(crate) fn Corner(props: &PanelProps) -> Html {
     } else {
         ("play", icon::PLAY)
     };
-    let handle = props.handle.clone();
-    let onchange = move |event: Event| {
-        let speed = dom::input(&event).and_then(|text| text.parse().ok());
-        handle.act(speed.map_or(Travel::ToggleAutoSpeed, Travel::Speed));
-    };
-    let fixed = Some(playback.speed).filter(|_| !playback.auto_speed);
-    let speeds = SPEEDS.map(|speed| html! { <option value={speed.to_string()} selected={fixed == Some(speed)}>{ speed_name(speed) }</option> });
     html! {
         <>
             <div class="when">{ track(props, &model) }<output class="clock" id="clock" data-testid="clock" aria-live="off"></output></div>
-            <select data-testid="speed-menu" aria-label={words.get("speed")} title={words.get("speed")} {onchange}>
-                <option value="auto" selected={fixed.is_none()}>{ words.get("speed-menu-auto") }</option>{ for speeds }
-            </select>
+            { pace(props, &model, "speed-menu") }
             { undo(&props.handle, &model) }
             <button class="btn icon" data-testid="play" aria-label={words.get(name)} title={words.get(name)} aria-pressed={playback.playing.to_string()} onclick={props.handle.on(Travel::TogglePlay)}>{ icon(path) }</button>
         </>
     }
+}
+
+/// The menu whose choice multiplies the automatic speed.
+fn pace(props: &PanelProps, model: &Model, id: &'static str) -> Html {
+    let (handle, words) = (props.handle.clone(), &model.words);
+    let onchange = move |event: Event| {
+        let pace = dom::input(&event).and_then(|text| text.parse().ok());
+        handle.act(Travel::Pace(pace.unwrap_or_default()));
+    };
+    let paces = [(-1, "speed-slower"), (0, "speed-normal"), (1, "speed-faster")].map(|(pace, name)| {
+        // Once an option has been chosen by hand, it ignores its attribute. A new one does not.
+        let selected = pace == model.playback.pace;
+        html! { <option key={format!("{pace}{selected}")} value={pace.to_string()} {selected}>{ words.get(name) }</option> }
+    });
+    html! { <select class="speed" data-testid={id} aria-label={words.get("speed")} title={words.get("speed")} {onchange}>{ for paces }</select> }
 }
 
 /// The slider for time.
@@ -136,14 +130,6 @@ fn track(props: &PanelProps, model: &Model) -> Html {
             </svg>
             <span class="head" id="head"></span>
         </div>
-    }
-}
-
-/// A speed in relation to real time.
-fn speed_name(speed: i32) -> String {
-    match speed {
-        0.. => format!("{}\u{d7}", 1_u32 << speed.min(30)),
-        _ => format!("1/{}\u{d7}", 1_u32 << (-speed).min(30)),
     }
 }
 

@@ -19,9 +19,10 @@ pub(crate) fn chooser(handle: &ModelHandle, model: &Model) -> Html {
 }
 
 pub(super) fn buttons(handle: &ModelHandle, model: &Model) -> Html {
+    let next = model.suggestion();
     let buttons = model.choices().into_iter().map(|choice| {
         html! {
-            <button class="act deed" data-testid={choice.button.key()} aria-disabled={(!choice.is_possible).to_string()} onclick={handle.on(Game::Press(choice.id))}>
+            <button class={classes!("act", "deed", (next == Some(choice.button.name)).then_some("go"))} data-testid={choice.button.key()} aria-disabled={(!choice.is_possible).to_string()} onclick={handle.on(Game::Press(choice.id))}>
                 <b>{ model.words.get(&choice.button.key()) }</b>
             </button>
         }

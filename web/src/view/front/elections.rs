@@ -1,8 +1,7 @@
 //! The story in short: one line for each election.
 
 use otterkeeper_web_model::i18n::Words;
-use otterkeeper_web_model::state::{Deed, Election, Ui};
-use otterkeeper_web_model::view_state::Tab;
+use otterkeeper_web_model::state::{Deed, Election};
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
@@ -12,7 +11,7 @@ use crate::view::widgets::term::term_class;
 const SHOWN: usize = 3;
 
 #[component]
-pub(super) fn Elections(props: &PanelProps) -> Html {
+pub(crate) fn Elections(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let (words, is_real) = (&model.words, model.shown_dev().is_some());
     let elections = model.chronicle().elections;
@@ -31,16 +30,10 @@ pub(super) fn Elections(props: &PanelProps) -> Html {
             </li>
         }
     });
-    let next = elections.last().filter(|_| elections.len() == 1 && model.leader().is_some()).map(|first| html! {
-        <li class="next"><b class="term">{ term(first.term.0 + 1) }</b><span>{ words.get("elections-next") }</span></li>
-    });
-    let all = (!is_real).then(|| html! {
-        <button class="link" data-testid="every-message" onclick={props.handle.on(Ui::Tab(Tab::Inspect))}>{ words.get("elections-all") }</button>
-    });
     html! {
         <section class="elections" aria-label={words.get("elections")}>
-            <h2>{ words.get("elections") }{ for all }</h2>
-            <ol data-testid="elections"><>{ for lines }</>{ for next }</ol>
+            <h2>{ words.get("elections") }</h2>
+            <ol data-testid="elections">{ for lines }</ol>
         </section>
     }
 }

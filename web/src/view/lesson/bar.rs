@@ -1,5 +1,6 @@
 //! One screen of a lesson: where it is in the lesson, a short text, and one button.
 
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::clusters::lessons;
 use otterkeeper_web_model::screens::{BREAK, QUESTION};
 use otterkeeper_web_model::sentence::markup::{self, Piece};
@@ -8,6 +9,7 @@ use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
 use crate::view::lesson::sheets::server_link;
+use crate::view::stage::colour;
 use crate::view::widgets::icon::{self, icon};
 use crate::view::widgets::term::term_class;
 
@@ -49,7 +51,11 @@ pub(super) fn styled(model: &Model, text: &str) -> Html {
         Piece::Plain => html! { { text } },
         Piece::Term => html! { <dfn class={colour_of(model, text)}>{ text }</dfn> },
         Piece::Code => html! { <code>{ text }</code> },
-        Piece::Client => html! { <b class="of-client">{ text }</b> },
+        Piece::Client => {
+            let letter = text.bytes().next().filter(|_| model.shows_tree());
+            let style = letter.map(|it| colour(ClientId(it.to_ascii_lowercase().into())));
+            html! { <b class="of-client" {style}>{ text }</b> }
+        }
         Piece::Node(id) => {
             let member = model.cluster().member(id);
             let hue = member.map(|member| term_class(member.term.0));

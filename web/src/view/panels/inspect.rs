@@ -16,6 +16,7 @@ use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
+use crate::view::front::elections::Elections;
 use crate::view::panels::values::values;
 use crate::view::widgets::term::{term_chip, term_class};
 
@@ -33,6 +34,9 @@ pub(crate) fn Inspect(props: &PanelProps) -> Html {
             None => html! { <p class="empty">{ words.get("message-gone") }</p> },
         },
         Some(Selection::Link(from, to)) => link(props, &model, from, to),
+        None if model.is_simulated() => {
+            html! { <>{ values(props, &model) }<Elections ..props.clone() /></> }
+        }
         None => values(props, &model),
     };
     html! { <section class="panel right inspect" role="tabpanel" aria-label={words.get("tab-inspect")}>{ inside }</section> }

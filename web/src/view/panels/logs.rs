@@ -2,20 +2,23 @@
 //! An entry that is not committed is dashed, and one that was discarded or failed is struck out.
 
 use otterkeeper_web_model::i18n::{Lang, Words};
-use otterkeeper_web_model::state::{Cell, Copies, Fate, LogRow, Model, Ui};
+use otterkeeper_web_model::state::{Cell, Column, Copies, Fate, LogRow, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use otterkeeper_web_model::{command, sentence};
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::stage::form;
-use crate::view::widgets::icon::{self, icon};
 use crate::view::widgets::term::term_class;
 
 #[derive(Clone, PartialEq, Properties)]
 struct RowProps {
     handle: ModelHandle,
     row: LogRow,
+    columns: Vec<Column>,
+    name: String,
+    /// Whether its name selects the node, for the inspector.
+    is_button: bool,
     form: &'static str,
     role: String,
     selected: bool,
@@ -26,6 +29,7 @@ struct RowProps {
 pub(crate) fn Logs(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let (words, table) = (&model.words, model.log_table());
+    let has_tools = model.ui.more && model.course.attempt.is_none();
     let legend = table
         .rows
         .iter()
@@ -37,6 +41,13 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
         let row = RowProps {
             handle: props.handle.clone(),
             row,
+            columns: table.columns.clone(),
+            name: if table.is_roomy {
+                words.with("otter-name", &[("node", id.0.into())])
+            } else {
+                id.to_string()
+            },
+            is_button: has_tools,
             form,
             role: match member {
                 Some(_) if model.cluster().is_paused(id) => words.get("role-paused"),
@@ -49,38 +60,22 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
         };
         html! { <Row key={id.0} ..row /> }
     });
-    let pager = |by: i64, key: &str, path: &'static str, disabled: bool| {
-        html! { <button class="tiny" {disabled} aria-label={words.get(key)} title={words.get(key)} onclick={props.handle.on(Ui::ScrollLog(by))}>{ icon(path) }</button> }
-    };
-    let pagers = (!table.is_brief).then(|| html! {
-        <>{ pager(4, "log-older", icon::BACK, !table.has_older) }{ pager(-4, "log-newer", icon::NEXT, !table.has_newer) }</>
-    });
     let head = html! {
         <thead><tr>
-            <th class={(!table.is_brief).then_some("pager")}>{ for pagers }{ words.get("log-index") }</th>
-            { for table.columns.iter().map(|index| html! { <th scope="col">{ index }</th> }) }
+            <th>{ words.get("log-index") }</th>
+            { for table.columns.iter().map(|it| html! { <th scope="col">{ it.heading() }</th> }) }
             { for (table.discarded > 0).then(|| html! { <th scope="col" colspan={table.discarded.to_string()}>{ words.get("log-discarded") }</th> }) }
         </tr></thead>
     };
-    let contents = if model.lists_no_ops() {
-        "logs-no-ops"
-    } else if table.columns.is_empty()
-        && model
-            .newest_tree()
-            .is_none_or(|it| it.get("/otter").is_none())
-    {
-        "logs-none"
-    } else {
-        "logs-writes"
-    };
-    let title = table.is_brief.then(|| html! {
-        <h2>{ words.get("logs") }<span>{ words.get(contents) }</span>{ for legend }
-            { for (!model.course.learning).then(|| html! { <button class="link" data-testid="all-entries" onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("logs-all") }</button> }) }
-        </h2>
+    let toggle = has_tools.then(|| html! {
+        <button class="link" data-testid="all-entries" onclick={props.handle.on(Ui::ToggleEntries)}>{ words.get(if model.ui.all_entries { "logs-writes" } else { "logs-all" }) }</button>
     });
+    let has_narrow = table.is_roomy && table.columns.iter().any(|it| !it.is_labelled);
+    let narrow = has_narrow.then(|| html! { <span>{ words.get("logs-narrow") }</span> });
     html! {
-        <section class={classes!("logs", table.is_brief.then_some("brief"), table.has_older.then_some("has-older"))} aria-label={words.get("logs")}>
-            { for title }<table>{ head }<tbody>{ for rows }</tbody></table>
+        <section id="logs" class={classes!("logs", "brief", table.is_roomy.then_some("roomy"))} aria-label={words.get("logs")}>
+            <h2>{ words.get("logs") }{ for legend }{ for narrow }{ for toggle }</h2>
+            <table>{ head }<tbody>{ for rows }</tbody></table>
         </section>
     }
 }
@@ -91,20 +86,30 @@ fn Row(props: &RowProps) -> Html {
     // Cells have no keys: under load all indexes change between two drawings, and reusing the
     // elements is much cheaper.
     let cells = row.cells.iter().enumerate().map(|(place, it)| {
-        html! { <td class={(row.edge == Some(place)).then_some("edge")}>{ cell(&model.words, it) }</td> }
+        let width = match props.columns.get(place) {
+            Some(column) if column.first < column.last => "narrow folded",
+            Some(column) if !column.is_labelled => "narrow",
+            _ => "labelled",
+        };
+        html! { <td class={classes!(width, (row.edge == Some(place)).then_some("edge"))}>{ cell(&model.words, it) }</td> }
     });
     let select = props.handle.on(Ui::Select(Some(Selection::Node(row.node))));
+    let name = html! { <><b>{ &props.name }</b>{ " " }{ &props.role }</> };
+    let name = if props.is_button {
+        html! { <button class="rowname" onclick={select}>{ name }</button> }
+    } else {
+        name
+    };
     html! {
         <tr class={classes!(props.form, props.selected.then_some("sel"))}>
-            <th scope="row"><button class="rowname" onclick={select}><b>{ row.node.0 }</b>{ &props.role }</button></th>
+            <th scope="row">{ name }</th>
             <>{ for cells }</>{ for row.caption.as_ref().map(|(copies, rows)| caption(&model, copies, *rows)) }
         </tr>
     }
 }
 
 fn cell(words: &Words, cell: &Cell) -> Html {
-    let hatched =
-        |key| html! { <span class="snap" title={words.get(key)}>{ words.get(key) }</span> };
+    let hatched = |key| html! { <span class="snap" title={words.get(key)}><span>{ words.get(key) }</span></span> };
     let (term, label, fate) = match cell {
         Cell::Empty => return html! {},
         Cell::Snapshot => return hatched("log-snapshot"),

@@ -23,7 +23,8 @@ pub(crate) fn Verdicts(props: &PanelProps) -> Html {
     let strip = Promises {
         handle: props.handle.clone(),
         lang: model.words.lang,
-        all: model.ui.promises,
+        has_count: model.ui.more,
+        all: model.ui.promises && model.ui.more,
         broken,
     };
     html! {
@@ -44,6 +45,8 @@ pub(crate) fn Verdicts(props: &PanelProps) -> Html {
 struct Promises {
     handle: ModelHandle,
     lang: Lang,
+    /// Whether those that hold are counted.
+    has_count: bool,
     /// Whether those that hold are listed too.
     all: bool,
     /// The broken invariants, each with the way to the event and what the checker saw.
@@ -97,7 +100,7 @@ fn Strip(promises: &Promises) -> Html {
         }
     });
     let verdicts: Vec<Html> = verdicts.collect();
-    html! { <div class="all" role="group" aria-label={words.get("verdicts")}>{ verdicts }{ summary }</div> }
+    html! { <div class="all" role="group" aria-label={words.get("verdicts")}>{ verdicts }{ for promises.has_count.then_some(summary) }</div> }
 }
 
 /// Which of these voters reach each other, and how many more may fail.

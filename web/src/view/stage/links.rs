@@ -41,7 +41,8 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
         let (sender, sinks) = (cluster.member(from), layout.are_apart(from, to));
         let leads =
             sender.is_some_and(|it| it.role == Role::Leader) && cluster.member(to).is_some();
-        let is_drawn = leads && (!sinks || stranded == Some(from));
+        let is_drawn =
+            leads && (!sinks || stranded == Some(from) && !layout.is_obstructed(from, to));
         let link = LinkProps {
             handle: handle.clone(),
             from,

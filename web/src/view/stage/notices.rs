@@ -3,7 +3,7 @@
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::i18n::Word;
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Learn, Model, Notice, Recorded, Ui};
+use otterkeeper_web_model::state::{Learn, Model, Notice, Recorded, Timeline, Ui};
 use yew::prelude::*;
 
 use crate::browser::{dom, share};
@@ -23,8 +23,15 @@ pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
     recorded_line(model).or_else(|| note(handle, model))
 }
 
-/// Warns that the nodes have a bug, and offers the way back.
+/// Warns that the nodes have a bug, or among all panels that they lack PreVote, and offers the cure.
 pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
+    if model.run.is_classic && model.ui.more && model.is_simulated() {
+        let (nodes, seed) = (model.run.nodes, model.run.seed);
+        let restart = handle.on(Timeline::New { nodes, seed });
+        return Some(html! {
+            <p class="aside">{ model.words.get("classic") }{ " " }<button class="link" data-testid="with-pre-vote" onclick={restart}>{ model.words.get("classic-leave") }</button></p>
+        });
+    }
     let (words, bug) = (&model.words, model.planted()?);
     Some(html! {
         <p class="planted" data-testid="planted">

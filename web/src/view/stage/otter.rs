@@ -17,7 +17,9 @@ use crate::browser::dom;
 use crate::model_handle::ModelHandle;
 use crate::view::widgets::term::term_class;
 
-const TIMER: &str = "M37.500-41.600A56 56 0 1 1-37.500-41.600";
+/// The ring's two halves, from the name tag up to the head. Both drain alike, so that no part of
+/// the time that is left lies behind the tag.
+const TIMER: &str = "M45 36.600A58 58 0 0 0 37-44.700M-45 36.600A58 58 0 0 1-37-44.700";
 
 #[derive(Clone, PartialEq, Properties)]
 pub(super) struct OtterProps {
@@ -45,6 +47,8 @@ pub(super) struct OtterProps {
     is_dragged: bool,
     /// Whether the picture is so small that the labels, which do not shrink, have to be shorter.
     is_small: bool,
+    /// On a phone, a name tag would cover the next otter's tally, so the body bears number and term.
+    has_tag: bool,
     has_timer: bool,
     can_restart: bool,
     /// The value that the visitor has chosen to see for all nodes.
@@ -113,6 +117,7 @@ impl OtterProps {
                 .is_some_and(|it| it.moment == Some(id)),
             is_dragged: model.stage.moved.of(id.0) != (0.0, 0.0),
             is_small,
+            has_tag: model.layout().aspect.pick([true, true, false, false]),
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
             can_restart: member.is_none() && !is_watched && model.course.attempt.is_none(),
             said,
@@ -188,7 +193,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
         "stage-node-what"
     };
     let timer = otter.has_timer.then(|| html! {
-        <><path class="timer track" d={TIMER} /><path class="timer" id={format!("timer-{id}")} d={TIMER} pathLength="100" /></>
+        <><path class="timer track" d={TIMER} /><path class="timer" id={format!("timer-{id}")} d={TIMER} pathLength="200" /></>
     });
     let ice = otter.is_frozen.then(|| html! {
         <path class="ice" d="M0-80 24-76 40-52 58-28 60 6 54 40 30 56 0 60-32 56-54 38-61 4-56-30-40-54-26-76Z" />
@@ -205,7 +210,8 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
                 { for ice }
             </g>
             { labels(words, otter) }
-            { for otter.can_restart.then(|| restart(words, otter)) }
+            // With one child more, Yew would reuse the focused group for another.
+            <g>{ for otter.can_restart.then(|| restart(words, otter)) }</g>
         </g>
     }
 }
@@ -247,13 +253,19 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
     };
     let role = otter.role();
-    let state = (otter.form != "down").then(|| match otter.is_small {
+    let state = (otter.form != "down").then(|| match otter.is_small || !otter.has_tag {
         true => format!("t{}", otter.term),
         false => words.with("otter-term", &[("term", otter.term.into())]),
     });
     // Most otters are followers, so that word is the one to go.
     let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
-    let tag = html! { <><tspan class="strong">{ words.with("otter-name", &[("node", otter.id.0.into())]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
+    let tag = if otter.has_tag {
+        let name = html! { <><tspan class="strong">{ words.with("otter-name", &[("node", otter.id.0.into())]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
+        html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
+    } else {
+        let term = state.map(|it| format!(" \u{b7} {it}")).unwrap_or_default();
+        text("role", at(0.0, 46.0), format!("{}{term}", otter.id))
+    };
     let middle = (otter.ballots.len() as f64 - 1.0) / 2.0;
     let ballots = otter.ballots.iter().enumerate().map(|(place, got)| {
         html! { <circle key={place} class={classes!("ballot", got.then_some("got"))} cx={format!("{:.0}", (place as f64 - middle) * 13.0)} cy="-83" r="4.500" /> }
@@ -263,7 +275,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
             { plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }
             <path class="paws" d="M-35-16.500l4 3M35-16.500l-4 3" />
             { text("role", at(0.0, 30.0), role.unwrap_or_default()) }
-            { plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), tag) }
+            { tag }
             <g>{ for ballots }</g>
             { disk(otter) }
             { for otter.said.clone().map(|said| text("said", at(0.0, 81.0), said)) }

@@ -4,8 +4,7 @@
 mod cards;
 mod threads;
 
-use otterkeeper_sim::request::CreateMode;
-use otterkeeper_sim::service::tree::Znode;
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::layout::geometry::at;
 use otterkeeper_web_model::layout::tree::{Box, TreeLayout};
 use otterkeeper_web_model::state::{Model, Ui};
@@ -24,7 +23,8 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
     let (handle, model) = (&props.handle, props.handle.read());
     let (layout, guests) = model.tree_layout();
     let boxes = layout.boxes.iter().map(|one| znode(&model, &layout, one));
-    let (ties, _) = model.threads(&layout, &guests);
+    let ties = model.threads(&layout, &guests);
+    let drawn = || ties.iter().filter(|_| model.shows_threads());
     let empty = layout.boxes.is_empty().then(|| {
         text(
             "small mid",
@@ -36,11 +36,20 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
         <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.stage.text_growth(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
             { waves(layout.size) }{ plate("shoal", layout.shallows.0, layout.shallows.1, 44) }
             <path class="bough" d={layout.boxes.iter().map(|one| bough(&layout, one)).collect::<String>()} />
-            <g>{ for ties.iter().map(threads::line) }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }
-            <g>{ for ties.iter().rev().map(threads::mark) }</g><g>{ for ties.iter().filter_map(threads::label) }</g>
+            <g>{ for drawn().map(threads::line) }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }
+            <g>{ threads::bells(&model, &layout, &ties) }</g><g>{ for drawn().map(threads::mark) }</g>
             { cards::cards(handle, &model, &layout, &guests) }
             { messages(handle, &model) }
         </svg>
+    }
+}
+
+/// The style that gives a client's colour to its card, its znodes and its bells. A keeps the violet
+/// that clients have elsewhere.
+pub(crate) fn colour(client: ClientId) -> String {
+    match [200, 0, 250, 150, 45, 350][client.0 as usize % 6] {
+        0 => String::new(),
+        hue => format!("--client:oklch(var(--tl) var(--tc) {hue})"),
     }
 }
 
@@ -63,16 +72,11 @@ fn bough(layout: &TreeLayout, child: &Box) -> String {
 fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
     let found = model.newest_tree().and_then(|tree| tree.get(&one.path));
     let found = found.filter(|_| !one.path.is_empty());
-    let is_ephemeral = |znode: Znode<'_>| {
-        matches!(
-            znode.mode(),
-            CreateMode::Ephemeral | CreateMode::EphemeralSequential
-        )
-    };
+    let owner = model.owner_of(&one.path);
     let is_deleted = found.is_none() && !one.path.is_empty();
     let class = classes!(
         "znode",
-        found.is_some_and(is_ephemeral).then_some("ephemeral"),
+        found.and(owner).is_some().then_some("ephemeral"),
         one.path.is_empty().then_some("count"),
         is_deleted.then_some("deleted")
     );
@@ -85,13 +89,17 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
         .filter(|data| !data.is_empty());
     let data =
         data.map(|data| sentence::stored_name(&command::show(data.get(..64).or(Some(data)))));
-    let data = data.or_else(|| is_deleted.then(|| model.words.get("tree-deleted")));
     let kind = if is_deleted { "deleted" } else { "box" };
     let name = if one.path.is_empty() {
         one.name.clone()
     } else {
         model.znode_name(&one.path)
     };
+    // The owner's letter serves those who cannot tell the colours apart.
+    let data = data
+        .filter(|data| *data != name)
+        .or_else(|| is_deleted.then(|| model.words.get("tree-deleted")))
+        .or_else(|| owner.map(sentence::client_name));
     let name = text(
         "name",
         at(0.0, if data.is_some() { -3.0 } else { 5.0 }),
@@ -103,7 +111,7 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
         one.path.clone()
     };
     html! {
-        <g {key} {class} data-testid={format!("{kind}:{}", one.path)} transform={one.middle.translate()}>
+        <g {key} {class} style={owner.map(colour)} data-testid={format!("{kind}:{}", one.path)} transform={one.middle.translate()}>
             <title>{ &one.path }</title>{ plate("plate", at(0.0, 0.0), layout.box_size, 12) }{ name }
             { for data.map(|data| text("small mid", at(0.0, 14.0), clipped(&data, 15))) }
         </g>

@@ -198,7 +198,9 @@ impl Model {
                     .iter_mut()
                     .for_each(|it| it.picked = picked);
             }
-            Action::Travel(speed @ Travel::Speed(_)) => self.update_travel(speed),
+            Action::Travel(speed @ (Travel::Speed(_) | Travel::Pace(_))) => {
+                self.update_travel(speed)
+            }
             Action::Travel(Travel::TogglePlay) => {
                 self.playback.playing = !self.playback.playing && attempt.turn.is_some();
             }

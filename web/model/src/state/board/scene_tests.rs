@@ -1,10 +1,11 @@
 //! The scenes, as a visitor watches them at their own pace.
 
-use otterkeeper_sim::base::time::Span;
-
 use super::*;
 use crate::i18n::Lang;
-use crate::state::{Client, Intervene, News, Tie, Travel, Ui};
+use crate::layout::Aspect;
+use crate::layout::geometry::overlap;
+use crate::layout::space::pill;
+use crate::state::{Client, Intervene, Learn, News, Tie, Travel, Ui};
 
 const A: ClientId = ClientId(b'a' as u32);
 
@@ -39,18 +40,136 @@ fn doings(model: &Model) -> Vec<String> {
     guests.map(|guest| model.card(guest).doing).collect()
 }
 
+fn follow_suggestion(model: &mut Model) {
+    let done = model.run.interventions().len();
+    match model.suggestion().unwrap() {
+        "heal" => model.update(Intervene::Recover),
+        name => press(model, name),
+    }
+    assert!(model.run.interventions().len() > done, "a press was lost");
+}
+
 #[test]
-fn workers_take_jobs_and_finish_those_of_a_dead_one() {
+fn the_suggested_moves_reach_each_point_within_four_presses() {
+    let points = [" took over ", "B is back", "became the master", "rejected"];
+    for (scene, point) in boards::scenes().zip(points) {
+        for (seed, pause) in (0..).zip([0, 30, 1_100, 2_900, 7_000]) {
+            let model = &mut Model::new(3, 1, Lang::En);
+            let settings = Run::of_lesson(scene.key()).sim.settings().clone();
+            model.reset(Run::of(settings, seed, Some(scene.key().into())));
+            model.do_at_once(&scene.lesson.scenes[0].begin, 0);
+            model.stage.is_tree = true;
+            let pass =
+                |it: &mut Model, ms| _ = it.run.advance(it.run.now() + Span::from_ms(ms), u64::MAX);
+            let is_told = |it: &Model| it.is_touched() && it.headline().text.contains(point);
+            pass(model, seed * 1_497);
+            for _ in 0..4 {
+                if !is_told(model) {
+                    follow_suggestion(model);
+                    pass(model, pause);
+                }
+            }
+            for ms in [9_000, 4_000] {
+                pass(model, ms);
+                assert!(
+                    is_told(model),
+                    "{point}, {pause}: {}",
+                    model.headline().text
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_press_during_a_handover_hits_the_next_holder() {
+    for (scene, name, point) in [
+        ("lock", "freeze-holder", "still believes"),
+        ("queue", "kill-worker", "took over"),
+    ] {
+        for events in [0, 3, 10, 30] {
+            let model = &mut opened(scene);
+            while !model.meant(&format!("awake /{scene} kill")).is_empty() {
+                model.run.step();
+            }
+            (0..events).for_each(|_| _ = model.run.step());
+            assert!(
+                model
+                    .choices()
+                    .iter()
+                    .any(|it| it.id == name && it.is_possible)
+            );
+            press(model, name);
+            model.seek(model.run.now() + Span::from_ms(10_000));
+            assert!(model.headline().text.contains(point), "{scene} {events}");
+        }
+    }
+}
+
+#[test]
+fn the_tree_stands_still_and_no_message_covers_it() {
+    for scene in boards::scenes() {
+        for aspect in [Aspect::Wide, Aspect::Tall] {
+            let model = &mut opened(scene.name());
+            model.stage.aspect = aspect;
+            let frame = |it: &Model| {
+                let layout = it.tree_layout().0;
+                (
+                    layout.size,
+                    ["/queue/taken", "/servers", "/lock"].map(|it| layout.znode(it)),
+                )
+            };
+            let first = frame(model);
+            for count in 0..120 {
+                if count % 30 == 5 {
+                    follow_suggestion(model);
+                }
+                model.frame(100.0);
+                assert_eq!(frame(model), first, "{}", scene.name());
+                let layout = model.tree_layout().0;
+                for parcel in model.parcels().iter().filter(|it| !it.text.is_empty()) {
+                    let label = (parcel.spot, pill(&parcel.text, 1.0));
+                    let mut boxes = layout.boxes.iter();
+                    assert!(!boxes.any(|it| overlap(label, (it.middle, layout.box_size))));
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn znodes_opens_a_scene_after_a_write() {
+    let mut model = Model::new(3, 1, Lang::En);
+    model.update(Client::Write(None));
+    model.seek(Span::from_ms(3_000));
+    model.update(Learn::Sandbox { tree: true });
+    assert_eq!(model.suggestion(), Some("put"));
+}
+
+#[test]
+fn a_new_job_rings_a_bell_and_a_dead_workers_job_is_taken_over() {
     let model = &mut opened("queue");
-    tells(
-        model,
-        &["A took job1", "C added", "B took job2", "A finished"],
+    assert_eq!(doings(model)[..2], ["working on job1", "waiting for work"]);
+    assert_eq!(
+        model.znode_name(&model.tree_layout().0.boxes[2].path),
+        "job1"
     );
+    press(model, "put");
+    let rings = (0..40).filter(|_| {
+        model.frame(100.0);
+        is_ringing(model)
+    });
+    assert!(rings.count() >= 5);
     press(model, "kill-worker");
-    tells(model, &["B was killed", "A took over job2"]);
-    assert_eq!(doings(model), ["working on job2", "killed", "adds jobs"]);
+    tells(model, &["A was killed", "B took over job1"]);
     model.update(Intervene::Recover);
-    tells(model, &["B took"]);
+    tells(model, &["A took"]);
+}
+
+fn is_ringing(model: &Model) -> bool {
+    let (layout, guests) = model.tree_layout();
+    let threads = model.threads(&layout, &guests);
+    threads.iter().any(|it| it.tie == Tie::Rings)
 }
 
 #[test]
@@ -65,7 +184,7 @@ fn servers_change_together_and_one_that_was_cut_off_catches_up() {
     assert_eq!(doings(model)[1..], ["v3, cut off", "uses v4", "uses v4"]);
     assert_eq!(model.islands().len(), 1);
     model.update(Intervene::Recover);
-    tells(model, &["Now using v4: B, C, D."]);
+    tells(model, &["B is back, and caught up with v4."]);
 }
 
 #[test]
@@ -89,16 +208,17 @@ fn the_lock_passes_round_and_a_stale_token_is_rejected() {
         &["B got the lock", "C got the lock", "A got the lock"],
     );
     press(model, "freeze-holder");
-    tells(model, &["session expired", "B got the lock"]);
+    tells(model, &["A is frozen and still believes"]);
     let value = model.storages().remove(0).value;
     press(model, "store-late");
     tells(model, &["The storage rejected A"]);
     let storage = model.storages().remove(0);
     assert_eq!(
-        (storage.value, storage.write.unwrap().1),
+        (storage.value, storage.write.unwrap().0),
         (value, News::Rejected)
     );
-    tells(model, &["A got the lock"]);
+    model.seek(model.run.now() + Span::from_ms(20_000));
+    assert_eq!(model.storages().remove(0).write.unwrap().0, News::Rejected);
 }
 
 #[test]
@@ -149,24 +269,15 @@ fn a_watch_rings_while_its_notification_travels() {
     let mut model = Model::new(3, 1, Lang::En);
     model.open_scene("configuration");
     model.update(Game::Press("publish".into()));
-    let (mut requests, mut rings) = (0, 0);
+    let mut rings = 0;
     for _ in 0..100 {
         model.frame(50.0);
         let says = |text: &str| model.parcels().iter().any(|it| it.text == text);
-        let (layout, guests) = model.tree_layout();
-        let is_ringing = model
-            .threads(&layout, &guests)
-            .0
-            .iter()
-            .any(|it| it.tie == Tie::Rings);
+        let is_ringing = is_ringing(&model);
         assert_eq!(is_ringing, says("/config changed"));
-        requests += usize::from(says("set v2"));
         rings += usize::from(is_ringing);
     }
-    assert!(
-        requests >= 5 && rings >= 10,
-        "too few frames: {requests} and {rings}"
-    );
+    assert!(rings >= 10, "too few frames: {rings}");
 }
 
 #[test]

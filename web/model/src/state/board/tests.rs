@@ -136,6 +136,8 @@ fn a_challenge_allows_only_its_own_moves() {
     assert_eq!(model.digest(), before);
     assert!(!model.open_challenge("own-fsync", "write.write"));
     assert!(!model.open_challenge("crown", "rejoin-9"));
+    let offered = opened("two-holders", "freeze-a").choices();
+    assert!(offered.iter().all(|it| it.button.name != "wake"));
     assert!(!model.open_challenge("two-holders", "isolate-1.store-b.store-a"));
 }
 

@@ -5,10 +5,8 @@ use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::cluster_view::RecipeView;
 use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
 use otterkeeper_sim::request::{EventKind, WatchEvent};
-use otterkeeper_sim::service::tree::Znode;
 use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, SimAction, Store};
 
-use super::application::RECENT;
 use crate::clusters::WORKLOAD;
 use crate::layout::tree::{TreeLayout, short};
 use crate::sentence::{client_name, stored_name};
@@ -17,6 +15,17 @@ use crate::state::{Guest, Model, Outcome};
 /// How many clients and storages have room.
 const CLIENTS: usize = 6;
 const STORAGES: usize = 2;
+/// For how long a card in a scene shows an event.
+const RECENT: Span = Span::from_ms(2_000);
+/// The places that the scenes' directories keep for children, so that the tree stands still.
+const PLACES: &[(&str, usize)] = &[
+    (JOBS, 3),
+    ("/queue/taken", 2),
+    ("/election", 3),
+    ("/servers", 3),
+    ("/lock", 3),
+];
+const JOBS: &str = "/queue/entries";
 /// The znode whose owner is the master in the simplest kind of election.
 const MASTER: &str = "/master";
 
@@ -24,7 +33,7 @@ pub struct Card {
     pub title: String,
     pub doing: String,
     pub session: String,
-    /// What is left of the session, and its timeout.
+    /// What is left of the session, and its timeout, while it runs out.
     pub left: Option<(Span, Span)>,
     pub has_expired: bool,
     pub is_frozen: bool,
@@ -38,8 +47,8 @@ pub struct Card {
 pub struct Storage {
     pub value: String,
     pub fence: String,
-    /// The latest write: who made it, and what became of it.
-    pub write: Option<(ClientId, News, String)>,
+    /// What became of the latest write.
+    pub write: Option<(News, String)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,50 +79,57 @@ impl Model {
         }
         guests.truncate(CLIENTS);
         guests.sort_by_key(|guest| guest.id);
-        let deleted: Vec<&str> = self.deleted_znodes().iter().map(Znode::path).collect();
+        let places = self.scene().map_or(&[][..], |_| PLACES);
+        let mut deleted = self.deleted_znodes();
+        // A claim that has ended would look like the one that replaces it.
+        deleted.retain(|it| places.is_empty() || !it.path().starts_with("/queue/"));
         let cards = guests.len() + self.stores().len();
-        (
-            TreeLayout::new(self.newest_tree(), &deleted, cards, self.stage.aspect),
-            guests,
-        )
+        let layout = TreeLayout::new(
+            self.newest_tree(),
+            &deleted,
+            places,
+            cards,
+            self.stage.aspect,
+        );
+        (layout, guests)
+    }
+
+    /// The client whose session an ephemeral znode belongs to, or did until it was deleted.
+    pub fn owner_of(&self, path: &str) -> Option<ClientId> {
+        let deleted = || {
+            self.deleted_znodes()
+                .into_iter()
+                .find(|it| it.path() == path)
+        };
+        let znode = self.newest_tree()?.get(path).or_else(deleted)?;
+        self.client_of(Some(znode.stat().ephemeral_owner).filter(|it| it.0 != 0)?)
     }
 
     /// The short name of a znode. Recipes use random names, and an election is built on a lock.
     pub fn znode_name(&self, path: &str) -> String {
-        let (parent, name) = path.rsplit_once('/').unwrap_or_default();
-        let name = short(name, usize::from(!parent.is_empty()));
-        let renamed = self
-            .run
-            .interventions()
-            .iter()
-            .find_map(|one| match &one.intervention {
-                SimAction::Recipe {
-                    wish: RecipeCommand::Stand { path },
-                    ..
+        let (parent, full) = path.rsplit_once('/').unwrap_or_default();
+        let name = short(full, usize::from(!parent.is_empty()));
+        let renamed = self.run.interventions().iter().find_map(|one| {
+            let (SimAction::Recipe { wish: command, .. } | SimAction::Loop { command, .. }) =
+                &one.intervention
+            else {
+                return None;
+            };
+            match command {
+                RecipeCommand::Stand { path } if path == parent => {
+                    Some(name.replace("lock", "ticket"))
                 }
-                | SimAction::Loop {
-                    command: RecipeCommand::Stand { path },
-                    ..
-                } if path == parent => Some(name.replace("lock", "ticket")),
-                SimAction::Recipe {
-                    wish: RecipeCommand::Join { path: group },
-                    ..
+                RecipeCommand::Join { path: group } if group == parent => {
+                    Some(format!("server-{}", client_name(self.owner_of(path)?)))
                 }
-                | SimAction::Loop {
-                    command: RecipeCommand::Join { path: group },
-                    ..
-                } if group == parent => {
-                    let deleted = || {
-                        self.deleted_znodes()
-                            .into_iter()
-                            .find(|it| it.path() == path)
-                    };
-                    let znode = self.newest_tree()?.get(path).or_else(deleted)?;
-                    let owner = self.client_of(znode.stat().ephemeral_owner)?;
-                    Some(format!("server-{}", client_name(owner)))
+                // An entry's number is not its job's, so it goes by the name of its job.
+                RecipeCommand::Take { .. } if self.scene().is_some() => {
+                    let entry = self.newest_tree()?.get(&format!("{JOBS}/{full}"))?;
+                    Some(String::from_utf8_lossy(entry.data()?).into())
                 }
                 _ => None,
-            });
+            }
+        });
         renamed.unwrap_or(name)
     }
 
@@ -122,15 +138,21 @@ impl Model {
     pub(crate) fn client_events(
         &self,
     ) -> impl DoubleEndedIterator<Item = (ClientId, &ClientEvent)> {
-        let recent = if self.scene().is_some() {
+        let (recent, kept) = if self.scene().is_some() {
             let (journal, now) = (self.run.journal(), self.sim().now());
-            &journal[journal.partition_point(|it| now.since(it.time) > RECENT)..]
+            let old = journal.partition_point(|it| now.since(it.time) > RECENT);
+            (&journal[old..], self.aftermath_of_move().0)
         } else {
-            let last = self.run.interventions().last();
-            self.run
-                .journal_after(last.map_or(u64::MAX, |one| one.event))
+            let last = self.run.interventions().last().map(|one| one.event);
+            (self.run.journal_after(last.unwrap_or(u64::MAX)), &[][..])
         };
-        recent.iter().rev().filter_map(|event| match &event.what {
+        // A rejected write stays in sight for as long as the headline tells of it.
+        let rejected = kept.iter().filter(|it| {
+            matches!(&it.what, EventDetail::Client { event, .. }
+                if matches!(event, ClientEvent::Stored { refused: Some(_), .. }))
+        });
+        let events = recent.iter().chain(rejected).rev();
+        events.filter_map(|event| match &event.what {
             EventDetail::Client { client, event } => Some((*client, event)),
             _ => None,
         })
@@ -207,6 +229,8 @@ impl Model {
                 None => words.get("card-idle"),
             });
         let (left, has_expired) = self.session_left(guest.id);
+        let is_silent = is_frozen || !guest.is_attached || self.is_client_cut(guest.id);
+        let left = left.filter(|_| is_silent || self.shows_threads());
         let session = match left {
             Some((left, _)) => {
                 let seconds = format!("{}.{}", left.as_ms() / 1_000, left.as_ms() / 100 % 10);
@@ -215,7 +239,7 @@ impl Model {
             None if has_expired => words.get("card-expired"),
             None => String::new(),
         };
-        let title = if guest.is_attached {
+        let title = if guest.is_attached && self.scene().is_none() {
             "card-title"
         } else {
             "stage-client"
@@ -225,6 +249,8 @@ impl Model {
             ("node", guest.home.0.into()),
         ];
         let refusal = report.filter(|it| matches!(it.outcome, Outcome::Refused(_)));
+        let notified = self.notification(guest.id);
+        let notified = notified.map(|it| (News::Notified, self.notification_text(it)));
         Card {
             title: words.with(title, &names),
             doing,
@@ -234,9 +260,7 @@ impl Model {
             is_frozen,
             is_master,
             token: held(RecipeKind::Lock).map(|token| token.0),
-            news: self
-                .news(guest.id)
-                .or(refusal.map(|it| (News::Rejected, it.detail))),
+            news: notified.or(refusal.map(|it| (News::Rejected, it.detail))),
         }
     }
 
@@ -250,30 +274,6 @@ impl Model {
             .map(|it| &it.intervention);
         let mut since = done.take_while(|it| **it != SimAction::PauseClient(id));
         since.any(|it| matches!(it, SimAction::Store { client, .. } if *client == id))
-    }
-
-    fn news(&self, id: ClientId) -> Option<(News, String)> {
-        let write = self
-            .client_events()
-            .find_map(|(client, event)| match event {
-                ClientEvent::Stored { value, refused, .. } if client == id => {
-                    let (news, key) = match refused {
-                        Some(_) => (News::Rejected, "card-write-rejected"),
-                        None => (News::Accepted, "card-wrote"),
-                    };
-                    Some((
-                        news,
-                        self.words.with(key, &[("value", value.as_str().into())]),
-                    ))
-                }
-                _ => None,
-            });
-        write.or_else(|| {
-            Some((
-                News::Notified,
-                self.notification_text(self.notification(id)?),
-            ))
-        })
     }
 
     /// What a client's recipes are doing. Being registered is the least interesting.
@@ -300,7 +300,11 @@ impl Model {
             .group
             .iter()
             .map(|it| stored_name(&String::from_utf8_lossy(&it.data)));
-        let who = group.reduce(|all, name| format!("{all} {name}"));
+        let mut group = Vec::from_iter(group);
+        group.sort_unstable();
+        let who = group
+            .into_iter()
+            .reduce(|all, name| format!("{all} {name}"));
         let who = who.unwrap_or_else(|| "\u{2013}".into());
         Some(
             self.words
@@ -342,23 +346,21 @@ impl Model {
             } else {
                 "card-no-fence"
             };
-            let write = self
-                .client_events()
-                .find_map(|(client, event)| match event {
-                    ClientEvent::Stored {
-                        path,
-                        token,
-                        refused,
-                        ..
-                    } if path == lock => {
-                        let (news, key) = match refused {
-                            Some(_) => (News::Rejected, "card-stale-token"),
-                            None => (News::Accepted, "card-accepted"),
-                        };
-                        Some((client, news, words.with(key, &[("token", token.0.into())])))
-                    }
-                    _ => None,
-                });
+            let write = self.client_events().find_map(|(_, event)| match event {
+                ClientEvent::Stored {
+                    path,
+                    token,
+                    refused,
+                    ..
+                } if path == lock => {
+                    let (news, key) = match refused {
+                        Some(_) => (News::Rejected, "card-stale-token"),
+                        None => (News::Accepted, "card-accepted"),
+                    };
+                    Some((news, words.with(key, &[("token", token.0.into())])))
+                }
+                _ => None,
+            });
             Storage {
                 value: value.unwrap_or_else(|| words.get("card-empty")),
                 fence: words.with(fence, &[("token", highest.into())]),

@@ -2,9 +2,10 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::SimAction;
+use otterkeeper_sim::sim::{SimAction, TimedAction};
 
 use super::aftermath::Aftermath;
+use super::election::Ballot;
 use crate::i18n::Word;
 use crate::sentence;
 use crate::state::observed::majority::reached_by;
@@ -26,7 +27,7 @@ pub struct Headline {
     pub detail: String,
     /// The best next move.
     pub next: Option<Move>,
-    /// Whether the visitor has seen enough to start the lessons.
+    /// Whether this is a good moment to start the lessons.
     pub invites: bool,
 }
 
@@ -45,23 +46,17 @@ impl Model {
         member.is_some_and(|it| it.role == Role::Leader && Some(it.term) < newest())
     }
 
-    /// Whether several candidates share the newest term's votes so that none of them can win.
-    fn is_vote_split(&self) -> bool {
-        let cluster = self.cluster();
-        let voters = together(cluster).into_iter();
-        let voters = Vec::from_iter(voters.filter_map(|id| cluster.member(id)));
-        let term = voters.iter().map(|it| it.term).max();
-        let current = voters.iter().filter(|it| Some(it.term) == term);
-        let votes = Vec::from_iter(current.clone().filter_map(|it| it.voted_for));
-        // Real nodes do not report their votes, and one that is cut off now may have voted before.
-        let knows_votes = self.is_simulated() && self.islands().len() == 1;
-        let undecided = voters.len() - votes.len();
-        let can_win = |id: &NodeId| {
-            let own = votes.iter().filter(|it| *it == id).count();
-            2 * (own + undecided) > self.voters().len()
-        };
-        let candidates = current.filter(|it| it.role == Role::Candidate).count();
-        knows_votes && candidates > 1 && !votes.iter().any(can_win)
+    /// Has time stop at two leaders if this moment lies in a split with a write on each side,
+    /// as *Split network* makes it. A link, a rewind or a redo can lead there too.
+    pub(crate) fn await_two_leaders(&mut self) {
+        let done = self.run.interventions();
+        let is_cut = |it: &&TimedAction| matches!(it.intervention, SimAction::Cut { .. });
+        let is_staged = done.iter().rfind(is_cut).is_some_and(|cut| {
+            let mut along = done.iter().filter(|it| it.time == cut.time);
+            along.any(|it| matches!(it.intervention, SimAction::Client { .. }))
+        });
+        self.playback.stops_at_two_leaders =
+            is_staged && !self.course.learning && !self.is_climax();
     }
 
     /// Whether there are two leaders, and the picture will not get better: the new one has confirmed a write, or the old
@@ -81,8 +76,11 @@ impl Model {
             next.step_event();
             next.node(old.id).is_none_or(|it| it.role() != Role::Leader)
         };
-        let call = self.console.split_writer.and_then(|id| self.last_call(id));
-        steps_down || call.is_some_and(|(_, outcome)| outcome == Outcome::Accepted)
+        let write = self.newest_write(self.leader().as_slice());
+        let call = write
+            .filter(|it| it.id.term > old.term)
+            .map(|it| (format!("set {}", it.value), Outcome::Accepted));
+        steps_down || call.is_some() && self.guests().iter().any(|it| self.last_call(it.id) == call)
     }
 
     pub fn headline(&self) -> Headline {
@@ -110,7 +108,7 @@ impl Model {
         if !self.shows_tree() || !is_led {
             return self.headline_of_raft();
         }
-        let news = self.scene().and_then(|scene| self.application_news(scene));
+        let news = self.application_news();
         let (text, detail) = news.unwrap_or_else(|| {
             let has_killed = self.tree_layout().1.iter().any(|guest| guest.is_gone);
             let advice = if has_killed {
@@ -150,13 +148,14 @@ impl Model {
             true => Move::Write,
             false => Move::Heal,
         };
+        let ballot = self.ballot();
         let (key, node, detail, next) = match leader {
             _ if all == 0 => ("news-connecting", None, "", None),
             _ if cheat.is_some() => ("news-cheats", cheat, "news-cheats-why", Some(in_split)),
             _ if 2 * reach.len() <= all => {
                 ("news-no-majority", None, "news-too-few", Some(Move::Heal))
             }
-            None if self.is_vote_split() => ("news-tie", None, "news-tie-why", None),
+            None if matches!(ballot, Some(Ballot::Tie(_))) => ("news-tie", None, "", None),
             None => match chronicle.cause {
                 Some((Deed::Killed(id), _)) => ("news-down", Some(id), "news-voting", None),
                 _ => ("news-no-leader", None, "news-voting", None),
@@ -181,11 +180,18 @@ impl Model {
         let stands_still = !self.playback.playing
             && self.shown_dev().is_none()
             && (next.is_none() || key == "news-cut-off");
-        let detail = if stands_still { "news-paused" } else { detail };
+        let paused = self.words.get("news-paused");
+        let detail = match ballot.map(|it| self.ballot_text(it)) {
+            // A visitor may have paused in order to read it.
+            Some(told) if stands_still => format!("{told} {paused}"),
+            Some(told) => told,
+            None if stands_still => paused,
+            None => self.words.with(detail, &numbers),
+        };
         Headline {
             text: self.words.with(key, &numbers),
             node,
-            detail: self.words.with(detail, &numbers),
+            detail,
             next,
             invites: false,
         }
@@ -214,6 +220,7 @@ impl Model {
             // The page only samples real nodes, so it cannot time their election.
             _ if took.is_some() && dev.is_some() => "news-took-over",
             _ if took.is_some() => "news-took-over-in",
+            None if dev.is_some() => "news-first-real",
             None => "news-first",
             Some(Deed::Healed) if !is_broken => "news-whole",
             Some(_) => "news-leads",
@@ -236,13 +243,15 @@ impl Model {
             (_, Some((0, None))) => "news-all-there",
             (_, Some((0, _))) => "news-none-lost",
             (_, Some(_)) => "news-lost",
+            _ if key == "news-took-over-in" && kept.is_some() => "news-won-and-kept",
+            _ if key == "news-took-over-in" => "news-won",
             _ if kept.is_some() && dev.is_none() => "news-kept",
             _ if next == Move::Split => "news-try-split",
             _ if is_torn => "news-try-links",
             _ if is_broken => "news-try-heal",
             _ => "news-try-write",
         };
-        let invites = key == "news-whole" && dev.is_none();
+        let invites = matches!(key, "news-first" | "news-whole") && dev.is_none();
         let (key, detail, value) = match self.aftermath(leader) {
             Some(Aftermath::Discarded(value)) => ("news-discarded", "news-never-confirmed", value),
             Some(Aftermath::Retried(value)) => ("news-retried", "news-retry-why", value),
@@ -251,7 +260,9 @@ impl Model {
         let (lost, gap) = measured.unwrap_or_default();
         let words = [
             ("node", leader.0.into()),
-            ("all", (cluster.members().len() as u64).into()),
+            ("all", (voters.len() as u64).into()),
+            ("need", (voters.len() as u64 / 2 + 1).into()),
+            ("term", election.map_or(0, |it| it.term.0).into()),
             ("ms", took.unwrap_or_default().into()),
             ("gap", gap.unwrap_or_default().into()),
             ("lost", Word::Count(lost)),
@@ -294,10 +305,8 @@ mod tests {
 
     #[test]
     fn the_four_actions_tell_the_story_of_a_partition() {
-        let mut model = Model::new(5, 42, Lang::En);
+        let mut model = Model::first_screen(5, 42);
         assert_eq!(watch(&mut model, "pull the plug").next, Some(Move::Kill));
-        model.update(Client::Write(None));
-        assert!(matches!(outcomes(&mut model)[..], [(_, Outcome::Accepted)]));
         let first = model.leader();
         model.update(Intervene::KillLeader);
         assert_eq!(watch(&mut model, "is down").node, first);
@@ -346,7 +355,7 @@ mod tests {
             ),
             (Intervene::HealAll, "as a new write", "fish"),
         ] {
-            let mut model = Model::new(5, 42, Lang::En);
+            let mut model = Model::first_screen(5, 42);
             watch(&mut model, "pull the plug");
             model.update(Intervene::KillLeader);
             watch(&mut model, "took over");
@@ -378,6 +387,9 @@ mod tests {
     fn a_split_stops_at_two_leaders_for_every_seed() {
         for seed in 0..60 {
             let mut model = Model::new([5, 3, 5, 4, 7, 9][seed as usize % 6], seed, Lang::En);
+            if seed % 12 < 6 {
+                model.begin();
+            }
             model.update(Travel::To(Span::from_ms(1_500 + seed * 7)));
             model.update(Intervene::SplitNetwork);
             model.update(Travel::Play(true));
@@ -395,10 +407,7 @@ mod tests {
     #[test]
     fn a_split_right_after_a_takeover_stops_at_the_confirmed_write() {
         for seed in 0..20 {
-            let mut model = Model::new(5, seed, Lang::En);
-            watch(&mut model, "pull the plug");
-            model.update(Client::Write(None));
-            outcomes(&mut model);
+            let mut model = Model::first_screen(5, seed);
             model.update(Intervene::KillLeader);
             watch(&mut model, "took over");
             model.update(Intervene::SplitNetwork);

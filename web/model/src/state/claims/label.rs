@@ -28,9 +28,9 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
             })?,
             _ => return None,
         },
-        // An application reads all the time. Its writes and its notifications tell the story.
+        // An application makes calls all the time. Its notifications tell the story.
         PacketBody::Request { .. } | PacketBody::Reply { .. } if model.scene().is_some() => {
-            change(flight)?
+            return None;
         }
         PacketBody::Request { .. } => asked(request_of(model, flight)?)?,
         PacketBody::Reply { reply, .. } => {
@@ -45,19 +45,6 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
         _ => return None,
     };
     Some((text, None))
-}
-
-/// The last operation of a write that is on its way to the cluster.
-fn change(flight: &Packet) -> Option<String> {
-    let request = match &flight.cargo {
-        PacketBody::Request {
-            request: Request::Once(once),
-            ..
-        } => once.change.clone().request(),
-        PacketBody::Request { request, .. } => request.clone(),
-        _ => return None,
-    };
-    asked(&Request::Write(request.ops()?.last()?.clone()))
 }
 
 /// The request that a message carries or answers, unless it belongs to the workload.

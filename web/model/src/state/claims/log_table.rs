@@ -1,29 +1,70 @@
-//! The table of the logs. Its brief form has only writes and conflicts, grouped by island.
+//! The table of the logs, grouped by island. It starts at index 1 and has no holes: writes and
+//! conflicts are labelled, other entries are narrow, and a long run of those is folded.
 
 use otterkeeper_sim::base::id::{Index, LogId, NodeId};
 use otterkeeper_sim::raft::message::{Entry, Payload};
 
 use crate::command;
 use crate::state::observed::TAIL;
-use crate::state::observed::logs::KEPT_BRIEFLY;
 use crate::state::{Copies, Model};
 
-/// The full form has this many columns, and one more per `FULL_COLUMN` pixels of extra width.
-const COLUMNS: usize = 5;
-const FULL_COLUMN: usize = 110;
-/// A wider window than this gives the brief form more columns, in pixels.
-const USUAL_WIDTH: usize = 1_280;
-const WIDTH_PER_COLUMN: usize = 400;
+/// Widths in pixels, as the style sheet has them: of the whole table until it is measured, of the
+/// least that is roomy, and of the captions of a split.
+const USUAL: usize = 1_280;
+const ROOMY: usize = 700;
+const CAPTION: usize = 220;
+/// The widths of the margins with the nodes' names, and of a labelled entry: cramped, and roomy.
+const NAMES: [usize; 2] = [124, 224];
+const LABELLED: [usize; 2] = [62, 103];
+/// The longest run of narrow entries that is not folded, if there is room.
+const UNFOLDED: u64 = 6;
 
 pub struct LogTable {
-    pub is_brief: bool,
-    /// The index of each column.
-    pub columns: Vec<u64>,
+    pub is_roomy: bool,
+    pub columns: Vec<Column>,
     /// How many more columns follow, for discarded entries.
     pub discarded: usize,
-    pub has_older: bool,
-    pub has_newer: bool,
     pub rows: Vec<LogRow>,
+}
+
+/// One index, or several that are folded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Column {
+    pub first: u64,
+    pub last: u64,
+    pub is_labelled: bool,
+}
+
+impl Column {
+    pub fn heading(&self) -> String {
+        if self.first == self.last {
+            self.first.to_string()
+        } else {
+            format!("{}\u{2013}{}", self.first, self.last)
+        }
+    }
+
+    /// The columns from 1 to `last`. Runs of more than `unfolded` unlabelled entries are folded.
+    fn all(labelled: &[u64], last: u64, unfolded: u64) -> Vec<Self> {
+        let column = |first, last, is_labelled| Self {
+            first,
+            last,
+            is_labelled,
+        };
+        let mut labelled = labelled.to_vec();
+        labelled.sort_unstable();
+        let (mut columns, mut next) = (Vec::new(), 1);
+        for index in labelled.into_iter().chain([last + 1]) {
+            if index - next > unfolded {
+                columns.push(column(next, index - 1, false));
+            } else {
+                columns.extend((next..index).map(|it| column(it, it, false)));
+            }
+            columns.extend((index <= last).then(|| column(index, index, true)));
+            next = index + 1;
+        }
+        columns
+    }
 }
 
 #[derive(Clone, PartialEq)]
@@ -58,120 +99,99 @@ pub enum Fate {
 
 impl Model {
     pub fn log_table(&self) -> LogTable {
-        let members = self.cluster().members();
-        let last = members
-            .iter()
-            .map(|id| self.log_ends(*id).0.0)
-            .max()
-            .unwrap_or(0);
-        if !self.ui.more || self.course.attempt.is_some() {
-            return self.brief_table(last);
-        }
-        let count = (COLUMNS + self.ui.width.saturating_sub(USUAL_WIDTH) / FULL_COLUMN) as u64;
-        let furthest = last.saturating_sub(count);
-        let back = self.ui.log_back.min(furthest);
-        let columns: Vec<u64> = (1..=count).map(|column| furthest - back + column).collect();
-        let row = |node| {
-            let commit = self.cluster().member(node).map(|member| member.commit.0);
-            let cell = |index| {
-                self.just_discarded(node, index)
-                    .unwrap_or_else(|| self.cell(node, index))
-            };
-            LogRow {
-                node,
-                cells: columns.iter().copied().map(Index).map(cell).collect(),
-                edge: columns.iter().position(|index| Some(*index) == commit),
-                caption: None,
-            }
-        };
-        LogTable {
-            is_brief: false,
-            discarded: 0,
-            rows: members.into_iter().map(row).collect(),
-            columns,
-            has_older: back < furthest,
-            has_newer: back > 0,
-        }
-    }
-
-    fn brief_table(&self, last: u64) -> LogTable {
         let (members, islands) = (self.cluster().members(), self.islands());
-        let has_captions = islands.len() > 1 && !self.ui.narrow;
-        let is_cramped = has_captions && !self.course.learning;
-        let room = if self.ui.narrow {
-            3
-        } else if is_cramped {
-            4
-        } else {
-            6
-        } + self.ui.width.saturating_sub(USUAL_WIDTH) / WIDTH_PER_COLUMN;
+        let width = self.ui.log_width.unwrap_or(USUAL);
+        let is_roomy = width >= ROOMY;
+        let has_captions = islands.len() > 1 && is_roomy;
         let discarded = |node: NodeId| {
             let all = self.logs.discarded.iter();
             let is_write = |entry| command::is_write(&command::label(entry));
             let own = all.filter(move |it| it.node == node && is_write(&it.entry));
             own.take(2).map(|it| &it.entry)
         };
-        let extra = members
-            .iter()
-            .map(|id| discarded(*id).count())
-            .max()
-            .unwrap_or(0);
+        let extra = members.iter().map(|id| discarded(*id).count()).max();
+        let extra = extra.unwrap_or(0);
+        let lost = members.iter().flat_map(|id| discarded(*id));
+        let [names, labelled] = [NAMES, LABELLED].map(|it| it[usize::from(is_roomy)]);
+        let taken = names + extra * labelled + usize::from(has_captions) * CAPTION;
+        let lost = lost.map(|it| it.id.index.0).min();
+        let columns = self.columns(lost, width.saturating_sub(taken), labelled);
+        let mut rows = Vec::new();
+        for island in &islands {
+            let newest = self.newest_write(island).filter(|_| has_captions);
+            let mut caption = newest.map(|copies| (copies, island.len()));
+            for &node in island {
+                // A fold looks like the last of its entries that the node has.
+                let end = self.log_ends(node).0;
+                let shown = |it: &Column| Index(end.0.clamp(it.first, it.last));
+                let mut cells = Vec::from_iter(columns.iter().map(|it| self.cell(node, shown(it))));
+                cells.extend(discarded(node).map(|it| cell_of(it, Fate::Discarded)));
+                cells.resize(columns.len() + extra, Cell::Empty);
+                rows.push(LogRow {
+                    node,
+                    cells,
+                    edge: columns
+                        .iter()
+                        .map(shown)
+                        .rposition(|it| it <= end && self.knows_committed(node, it)),
+                    caption: caption.take(),
+                });
+            }
+        }
+        LogTable {
+            is_roomy,
+            discarded: extra,
+            columns,
+            rows,
+        }
+    }
+
+    /// The columns with the most labels that fit into `room` pixels, where one takes `labelled`.
+    /// `lost` is the first index at which a node has discarded a write.
+    fn columns(&self, lost: Option<u64>, room: usize, labelled: usize) -> Vec<Column> {
+        let members = self.cluster().members();
+        let last = members.iter().map(|id| self.log_ends(*id).0.0).max();
+        let last = last.unwrap_or(0);
+        let tail = last.saturating_sub(TAIL) + 1..=last;
+        if self.ui.more && self.ui.all_entries && self.course.attempt.is_none() {
+            return Column::all(&Vec::from_iter(tail), last, 1);
+        }
         let entries = |index| {
             members
                 .iter()
                 .filter_map(move |id| self.entry(*id, Index(index)))
         };
-        let tail = last.saturating_sub(TAIL) + 1..=last;
         // Where the logs part, or parted until a node discarded its entries.
         let differs = |index: &u64| {
             entries(*index)
                 .zip(entries(*index).skip(1))
                 .any(|(a, b)| a.id != b.id)
         };
-        let lost = members.iter().flat_map(|id| discarded(*id));
-        let conflict = tail
-            .clone()
-            .find(differs)
-            .or(lost.map(|it| it.id.index.0).min());
-        let is_listed = |index: &u64| entries(*index).any(|it| self.is_listed(it));
-        let mut listed = tail
-            .rev()
-            .filter(is_listed)
-            .filter(|it| Some(*it) != conflict);
-        let wanted = conflict.into_iter().chain(listed.by_ref());
-        let mut columns = Vec::from_iter(wanted.take((room - extra).max(2)));
-        let has_older = listed.next().is_some();
-        columns.sort_unstable();
-        let mut rows = Vec::new();
-        for island in &islands {
-            let newest = self.newest_write(island).filter(|_| has_captions);
-            let mut caption = newest.map(|copies| (copies, island.len()));
-            for &node in island {
-                let mut indexes = columns.iter().copied().map(Index);
-                let mut cells = Vec::from_iter(indexes.clone().map(|it| self.cell(node, it)));
-                cells.extend(discarded(node).map(|it| cell_of(it, Fate::Discarded)));
-                cells.resize(columns.len() + extra, Cell::Empty);
-                rows.push(LogRow {
-                    node,
-                    cells,
-                    edge: indexes.rposition(|it| {
-                        it <= self.log_ends(node).0 && self.knows_committed(node, it)
-                    }),
-                    caption: caption.take(),
-                });
+        let conflict = tail.clone().find(differs).or(lost.filter(|it| *it <= last));
+        let listed = tail.rev().filter(|index| {
+            Some(*index) != conflict && entries(*index).any(|it| self.is_listed(it))
+        });
+        let wanted = conflict.into_iter().chain(listed);
+        let mut wanted = Vec::from_iter(wanted.take((room / labelled).max(2)));
+        let width = |it: &Column| {
+            let narrow = 13 + 8 * it.heading().chars().count();
+            if it.is_labelled { labelled } else { narrow }
+        };
+        loop {
+            let [open, folded] = [UNFOLDED, 1].map(|it| Column::all(&wanted, last, it));
+            let fits = |columns: &[Column]| columns.iter().map(width).sum::<usize>() <= room;
+            if fits(&open) {
+                return open;
             }
-        }
-        LogTable {
-            is_brief: true,
-            discarded: extra,
-            columns,
-            has_older,
-            has_newer: false,
-            rows,
+            // A conflict and the newest write are never hidden.
+            if fits(&folded) || wanted.len() <= 2 {
+                return folded;
+            }
+            wanted.pop();
         }
     }
 
-    /// Whether the brief form also has the empty entry with which each leader begins its term.
+    /// Whether the table also labels the empty entry with which each leader begins its term.
     pub fn lists_no_ops(&self) -> bool {
         self.look() == Some("terms")
     }
@@ -181,14 +201,6 @@ impl Model {
             return self.lists_no_ops();
         }
         command::is_write(&command::label(entry))
-    }
-
-    /// The full form has no spare cells, so a discarded entry stays in its own for a moment.
-    fn just_discarded(&self, node: NodeId, index: Index) -> Option<Cell> {
-        let mut all = self.logs.discarded.iter();
-        let found = all.find(|it| it.node == node && it.entry.id.index == index)?;
-        let is_recent = self.cluster().now().since(found.at) < KEPT_BRIEFLY;
-        is_recent.then(|| cell_of(&found.entry, Fate::Discarded))
     }
 
     fn cell(&self, node: NodeId, index: Index) -> Cell {

@@ -1,12 +1,12 @@
 //! The messages on the stage: what each looks like, and where it is. When time stops, they step
-//! aside so that they cover no label.
+//! aside so that they cover no label. While it runs, they drop their own label near a face.
 
 use litemap::LiteMap;
 use otterkeeper_sim::request::{Change, Request};
 use otterkeeper_sim::sim::{End, FlightId, Packet, PacketBody};
 
 use crate::command;
-use crate::layout::geometry::{Point, at, between};
+use crate::layout::geometry::{Point, at, between, overlap};
 use crate::layout::space::{Space, near, pill};
 use crate::layout::{BUBBLE, Layout};
 use crate::message::shape;
@@ -19,6 +19,8 @@ const LABELLED: usize = 32;
 const DRAWN: usize = 80;
 /// The room that a message without a label needs.
 const SMALL: Point = at(14.0, 14.0);
+/// An otter's head with its crown or its tally: the middle, seen from the otter's, and the size.
+const HEAD: (Point, Point) = (at(0.0, -58.0), at(60.0, 66.0));
 
 /// Gives the two ends of a message's way on the stage, unless the stage does not show it.
 pub type Ways<'a> = Box<dyn Fn(&Packet) -> Option<(Point, Point)> + 'a>;
@@ -51,6 +53,11 @@ impl Model {
         }
         let has_labels = flights.len() <= LABELLED && !(self.playback.playing && self.is_fast());
         let (growth, mut space) = self.room_for_messages();
+        let layout = (!self.shows_tree()).then(|| self.layout());
+        let covers_a_head = |spot, size| {
+            let mut otters = layout.iter().flat_map(|it| &it.nodes);
+            otters.any(|(_, it)| overlap((spot, size), (it.plus(HEAD.0.x, HEAD.0.y), HEAD.1)))
+        };
         let mut parcels = Vec::new();
         for (flight, (from, to)) in flights {
             let count = bundles.remove(&bundle(flight));
@@ -67,7 +74,7 @@ impl Model {
             let label = has_labels.then(|| label::of(self, flight)).flatten();
             let labelled = label.and_then(|(text, term)| {
                 let size = pill(&text, growth);
-                let spot = place(size.plus(8.0, 8.0))?;
+                let spot = place(size.plus(8.0, 8.0)).filter(|it| !covers_a_head(*it, size))?;
                 let hue = term
                     .map(|term| shape::term_class(term.0))
                     .unwrap_or_default();
@@ -154,13 +161,13 @@ impl Model {
         Some(op.path().to_owned())
     }
 
-    /// By what factor text has grown, and the free room if time stands still.
+    /// By what factor text has grown, and the free room: around the tree always, and on the raft
+    /// if time stands still.
     fn room_for_messages(&self) -> (f64, Option<Space>) {
         let is_still = !self.playback.playing;
         if self.shows_tree() {
-            let (layout, guests) = self.tree_layout();
-            let space = is_still.then(|| self.threads(&layout, &guests).1);
-            return (self.stage.text_growth(layout.size), space);
+            let layout = self.tree_layout().0;
+            return (self.stage.text_growth(layout.size), Some(layout.space()));
         }
         let layout = self.layout();
         let growth = self.stage.text_growth(layout.size);
@@ -174,7 +181,7 @@ impl Model {
         let mut space = Space::new(layout.size);
         for (id, spot) in &layout.nodes {
             // The head with its crown or its ballots, the value and the role, and the name tag.
-            space.reserve(spot.plus(0.0, -58.0), at(60.0, 66.0));
+            space.reserve(spot.plus(HEAD.0.x, HEAD.0.y), HEAD.1);
             space.reserve(spot.plus(0.0, -2.0), at(76.0, 40.0));
             space.reserve(
                 spot.plus(0.0, 26.0),

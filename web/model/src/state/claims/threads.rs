@@ -1,20 +1,17 @@
-//! The threads between znodes and clients on the ZooKeeper stage, and their labels.
+//! What ties znodes to clients on the ZooKeeper stage. Only one lesson draws it as threads.
 
 use otterkeeper_sim::recipe::RecipeKind;
 use otterkeeper_sim::sim::{ClientId, End, PacketBody};
 
-use crate::layout::geometry::{Point, along};
-use crate::layout::space::{Space, pill};
-use crate::layout::text::clipped;
+use crate::layout::geometry::Point;
 use crate::layout::tree::TreeLayout;
-use crate::sentence::client_name;
 use crate::state::{Guest, Model};
 
 /// How many threads of a kind a client has at most.
 const THREADS: usize = 8;
 
-/// What connects a client with a znode. Labels are given room in this order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+/// What connects a client with a znode.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Tie {
     /// The session has ended, and its ephemeral znode with it.
     Snapped,
@@ -23,8 +20,6 @@ pub enum Tie {
     Notified,
     Watches,
     Owns,
-    /// An ephemeral znode other than the client's newest.
-    AlsoOwns,
 }
 
 pub struct Thread {
@@ -33,13 +28,16 @@ pub struct Thread {
     pub tie: Tie,
     /// A cubic curve from the znode to the card.
     pub way: [Point; 4],
-    /// The label with its middle and its size, if there is room for it.
-    pub label: Option<(String, Point, Point)>,
 }
 
 impl Model {
-    /// The threads, and the room that the stage has left.
-    pub fn threads(&self, layout: &TreeLayout, guests: &[Guest]) -> (Vec<Thread>, Space) {
+    /// Whether the lesson about sessions and watches is under way. Elsewhere, colours are enough.
+    pub fn shows_threads(&self) -> bool {
+        let lesson = self.course.lesson.as_ref();
+        lesson.is_some_and(|it| it.lesson.name == "zookeeper")
+    }
+
+    pub fn threads(&self, layout: &TreeLayout, guests: &[Guest]) -> Vec<Thread> {
         let mut threads = Vec::new();
         for (guest, card) in guests.iter().zip(&layout.cards) {
             threads.extend(self.ties(guest.id).into_iter().map(|(tie, path)| {
@@ -50,51 +48,17 @@ impl Model {
                     path: path.to_owned(),
                     tie,
                     way,
-                    label: None,
                 }
             }));
         }
-        threads.sort_by_key(|thread| thread.tie);
-        let (mut space, growth) = (layout.space(), self.stage.text_growth(layout.size));
-        // One label explains all threads of ownership, and one all that have snapped.
-        let mut explained = Vec::new();
-        for thread in &mut threads {
-            let key = match thread.tie {
-                Tie::Snapped | Tie::Owns if explained.contains(&thread.tie) => continue,
-                Tie::Snapped => "tree-snapped",
-                Tie::Notified => "tree-notified",
-                Tie::Watches => "tree-watches",
-                Tie::Owns => "tree-tied",
-                Tie::Rings | Tie::AlsoOwns => continue,
-            };
-            let name = clipped(&self.znode_name(&thread.path), 13);
-            let names = [
-                ("client", client_name(thread.client).into()),
-                ("name", name.into()),
-            ];
-            let text = self.words.with(key, &names);
-            let size = pill(&text, growth);
-            let spots =
-                [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2, 0.9].map(|part| along(thread.way, part));
-            thread.label = space.claim(spots, size).map(|spot| (text, spot, size));
-            explained.extend(thread.label.is_some().then_some(thread.tie));
-        }
-        (threads, space)
+        threads
     }
 
     fn ties(&self, id: ClientId) -> Vec<(Tie, &str)> {
         let (cluster, mut ties) = (self.cluster(), Vec::new());
         if let Some((tree, session)) = self.newest_tree().zip(self.session_of(id)) {
-            let owned = || tree.ephemerals(session).take(THREADS);
-            let newest = owned().max_by_key(|path| tree.get(path).map(|it| it.stat().czxid));
-            let tie = |path| {
-                if Some(path) == newest {
-                    Tie::Owns
-                } else {
-                    Tie::AlsoOwns
-                }
-            };
-            ties.extend(owned().map(|path| (tie(path), path)));
+            let owned = tree.ephemerals(session).take(THREADS);
+            ties.extend(owned.map(|path| (Tie::Owns, path)));
         }
         for znode in self.deleted_znodes() {
             let owner = znode.stat().ephemeral_owner;
@@ -131,8 +95,6 @@ impl Model {
         // A watch that has been renewed takes the same way.
         let notified = self.notification(id).map(|event| event.path.as_str());
         let notified = notified.filter(|path| !ties.contains(&(Tie::Watches, path)));
-        // In a scene, the znode may be gone from the picture already.
-        let notified = notified.filter(|_| self.scene().is_none());
         ties.extend(notified.map(|path| (Tie::Notified, path)));
         ties
     }

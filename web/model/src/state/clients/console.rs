@@ -32,8 +32,6 @@ pub struct Console {
     pub repeat: bool,
     /// Lines of the console that come from the page and not from a client, with the event that they follow.
     page_lines: Vec<(u64, Line)>,
-    /// The client that writes on the majority side of the last split.
-    pub(crate) split_writer: Option<ClientId>,
 }
 
 impl Default for Console {
@@ -43,7 +41,6 @@ impl Default for Console {
             client: None,
             repeat: false,
             page_lines: Vec::new(),
-            split_writer: None,
         }
     }
 }

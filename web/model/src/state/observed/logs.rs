@@ -18,7 +18,7 @@ use crate::state::{Model, Run};
 const TRUNCATIONS: usize = 4;
 /// How long a discarded entry is shown at most, and how long under load.
 const KEPT: Span = Span::from_ms(120_000);
-pub(crate) const KEPT_BRIEFLY: Span = Span::from_ms(400);
+const KEPT_BRIEFLY: Span = Span::from_ms(400);
 
 /// An entry that a node has removed from its log because the leader has another one there.
 pub(crate) struct Discarded {

@@ -23,8 +23,8 @@ const CLIENTS: i32 = -8;
 const BACKSTAGE: i32 = -2;
 /// The speed while the application of a scene works.
 const APPLICATION: i32 = 0;
-/// The lowest speed that counts as fast, and the lowest load, per second of wall time.
-const FAST: i32 = -1;
+/// The lowest rate that counts as fast, and the lowest load, per second of wall time.
+const FAST: f64 = 0.5;
 const BUSY: f64 = 6.0;
 /// How long nothing must happen, in microseconds of wall time, until the speed is doubled.
 const CALM_US: f64 = 350_000.0;
@@ -32,19 +32,22 @@ const CALM_US: f64 = 350_000.0;
 const ROUNDS: usize = 2;
 /// How often a leader must have been silent for its followers to count as waiting.
 const BEATS: u64 = 2;
+/// How long it takes to read a word, in microseconds: 200 words a minute.
+const WORD_US: f64 = 300_000.0;
 
 impl Model {
     /// Whether the run is too fast to follow single values.
     pub fn is_fast(&self) -> bool {
-        let speed = self.playback.speed;
-        speed >= FAST || f64::from(self.sliders.2) * f64::from(speed).exp2() >= BUSY
+        let rate = self.playback.rate();
+        rate >= FAST || f64::from(self.sliders.2) * rate >= BUSY
     }
 
     /// Sets the speed for the next event, if it is to follow the events. `us` of wall time have passed since the last call.
     pub(crate) fn follow_events(&mut self, us: f64) {
-        if !self.playback.auto_speed {
+        if self.playback.is_fixed {
             return;
         }
+        self.leave_time_to_read();
         let busy = self.busy();
         self.playback.calm_us = match busy {
             None => self.playback.calm_us + us,
@@ -55,11 +58,32 @@ impl Model {
             None if self.scene().is_some() => APPLICATION,
             // The ZooKeeper stage shows the session's ring running out.
             None if self.awaits_session() && self.shows_tree() => NOTHING,
+            // Without PreVote, haste would have the colours of terms flash by.
+            None if self.run.is_classic && !self.shows_tree() && self.is_torn() => TIMERS,
             None if self.awaits_session() => SESSION,
             // At this speed, a round of heartbeats refills the rings about once a second.
             None if self.shows_heartbeats() => TIMERS,
             None => (TIMERS + (self.playback.calm_us / CALM_US) as i32).min(NOTHING),
         });
+    }
+
+    /// Spreads each stage of an election over the time that it takes to read its sentence.
+    fn leave_time_to_read(&mut self) {
+        let is_shown = !self.ui.more && !self.course.learning && !self.shows_tree();
+        let ballot = is_shown.then(|| self.ballot()).flatten();
+        let told = ballot.map(|it| (it, self.run.interventions().len()));
+        if core::mem::replace(&mut self.playback.told, told) != told {
+            self.playback.readable = ballot.and_then(|ballot| {
+                // One more word's time lets the eye find the new sentence.
+                let words = self.ballot_text(ballot).split(' ').count() + 1;
+                Some(self.lasts(ballot)?.0.max(1) as f64 / (words as f64 * WORD_US))
+            });
+        }
+    }
+
+    /// Whether some nodes campaign in vain, or soon will.
+    fn is_torn(&self) -> bool {
+        self.leader().is_none() || self.islands().len() > 1
     }
 
     fn shows_heartbeats(&self) -> bool {
@@ -168,8 +192,8 @@ impl Model {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::i18n::Lang;
-    use crate::state::{Intervene, NODES, SEED};
+    use crate::state::{Intervene, NODES, SEED, Travel};
+    use otterkeeper_sim::base::time::Span;
 
     const FRAME_MS: u64 = 20;
 
@@ -178,70 +202,54 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_leader_sends_about_one_round_of_heartbeats_a_second() {
-        let mut model = Model::new(NODES, SEED, Lang::En);
-        watch(&mut model, 20_000);
-        let from = model.run.now();
-        watch(&mut model, 10_000);
-        let rounds = (model.run.now().0 - from.0) / model.sim().settings().node.heartbeat.0;
-        assert!((8..=13).contains(&rounds), "{rounds} in ten seconds");
+    fn an_idle_leader_sends_about_one_round_of_heartbeats_a_second_times_the_pace() {
+        for (pace, expected) in [(-1, 3..=4), (0, 8..=13), (1, 24..=39)] {
+            let mut model = Model::first_screen(NODES, SEED);
+            model.update(Travel::Pace(pace));
+            let from = model.run.now();
+            watch(&mut model, 10_000);
+            let rounds = (model.run.now().0 - from.0) / model.sim().settings().node.heartbeat.0;
+            assert!(expected.contains(&rounds), "{rounds} in ten seconds");
+        }
     }
 
-    struct Election {
-        ms: u64,
-        askers: Vec<NodeId>,
-        winner: Option<NodeId>,
-        is_tie: bool,
-    }
-
-    fn kill_leader(seed: u64, after_ms: u64) -> Election {
-        let mut model = Model::new(NODES, seed, Lang::En);
-        watch(&mut model, after_ms);
-        let known = model.run.journal().len();
+    /// The lines under the headline from a kill to the next leader, each checked for its duration.
+    fn election(seed: u64, after_ms: u64) -> Vec<String> {
+        let mut model = Model::first_screen(NODES, seed);
+        model.seek(model.run.now() + Span::from_ms(after_ms));
         model.update(Intervene::KillLeader);
-        let (mut ms, mut is_tie) = (0, false);
-        while model.leader().is_none() && ms < 60_000 {
-            watch(&mut model, FRAME_MS);
-            ms += FRAME_MS;
-            is_tie |= model.headline().text.contains("vote is split");
+        let mut lines = Vec::new();
+        while model.leader().is_none() {
+            let (line, mut ms) = (model.headline().detail, 0);
+            let is_told = model.ballot().is_some();
+            while model.headline().detail == line {
+                model.frame(100.0);
+                ms += 100;
+                assert!(ms < 20_000, "{seed}: {line}");
+            }
+            let words = line.split(' ').count();
+            assert!(!is_told || ms >= words * 300, "{seed}: {ms} ms for {line}");
+            lines.push(line);
         }
-        let roles = model
-            .run
-            .journal_from(known)
-            .iter()
-            .filter_map(|it| new_role(&it.what));
-        let askers = roles
-            .filter(|it| it.1 == Role::PreCandidate)
-            .map(|it| it.0)
-            .collect();
-        Election {
-            ms,
-            askers,
-            winner: model.leader(),
-            is_tie,
-        }
+        lines.push(model.headline().detail);
+        lines
     }
 
     #[test]
-    fn a_visitors_first_kill_has_one_candidate_whenever_it_comes() {
-        for after_ms in (5_000..15_000).step_by(340) {
-            let Election { ms, askers, .. } = kill_leader(SEED, after_ms);
-            println!("{ms} ms");
-            assert!(
-                askers.len() == 1 && (5_000..=10_000).contains(&ms),
-                "{askers:?}"
-            );
+    fn a_visitors_first_kill_is_told_in_three_sentences_whenever_it_comes() {
+        for after_ms in (0..600).step_by(21) {
+            let lines = election(SEED, after_ms);
+            let expected = ["rings drain", "ran out first", "3 votes of 5"];
+            let fits = lines.iter().zip(expected).all(|(a, b)| a.contains(b));
+            assert!(fits && lines.len() == 3, "{after_ms}: {lines:?}");
         }
     }
 
     #[test]
     fn the_election_after_a_kill_can_be_followed() {
-        let all = Vec::from_iter((0..200).map(|seed| kill_leader(seed, 25_000 + seed * FRAME_MS)));
-        let count = |is_so: fn(&&Election) -> bool| all.iter().filter(is_so).count();
-        let in_time = count(|it| (5_000..=10_000).contains(&it.ms));
-        let first_wins = count(|it| it.winner == Some(it.askers[0]));
-        let (alone, ties) = (count(|it| it.askers.len() == 1), count(|it| it.is_tie));
-        println!("in time: {in_time}, first wins: {first_wins}, alone: {alone}, ties: {ties}");
-        assert!(in_time >= 160 && first_wins >= 180 && alone >= 150 && ties > 0);
+        let all = Vec::from_iter((0..200).map(|seed| election(seed, seed)));
+        let alone = all.iter().filter(|lines| lines.len() == 3).count();
+        let ties = all.iter().flatten().filter(|it| it.contains("at random"));
+        assert!(alone >= 150 && ties.count() > 0, "{alone}");
     }
 }

@@ -18,7 +18,7 @@ impl Model {
     pub fn shared_run_without_hash(&self) -> SharedRun {
         let run = &self.run;
         SharedRun::new(
-            (run.nodes, run.seed, run.lesson.clone()),
+            (run.nodes, run.seed, run.name()),
             (run.start(), run.interventions()),
             (run.sim.now(), run.sim.events()),
             None,
@@ -90,6 +90,7 @@ impl Model {
             }
         }
         self.show_as(&replay.view_state);
+        self.await_two_leaders();
         self.after_change();
     }
 }

@@ -43,15 +43,15 @@ impl Model {
                 | Travel::Undo
                 | Travel::Redo
                 | Travel::Speed(_)
-                | Travel::ToggleAutoSpeed
+                | Travel::Pace(_)
                 | Travel::Start
                 | Travel::Newest
         );
         match action {
             Travel::Play(on) => self.playback.playing = on,
             Travel::TogglePlay => self.playback.playing = !self.playback.playing,
-            Travel::Speed(speed) => self.playback.set_speed(speed),
-            Travel::ToggleAutoSpeed => self.playback.auto_speed = !self.playback.auto_speed,
+            Travel::Speed(speed) => self.playback.fix_speed(speed),
+            Travel::Pace(pace) => self.playback.pace = pace.clamp(-1, 1),
             Travel::StepForward => {
                 self.playback.playing = false;
                 self.run.step();
@@ -107,6 +107,7 @@ impl Model {
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
         self.skip_setup();
+        self.await_two_leaders();
         self.diagram.left_edge = None;
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
@@ -254,6 +255,7 @@ impl Model {
             }
             self.run.act(one.intervention.clone());
         }
+        self.await_two_leaders();
         if 1 < press.len() {
             self.undo
                 .presses

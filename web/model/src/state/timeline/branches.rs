@@ -91,7 +91,7 @@ impl Model {
     pub(crate) fn update_timeline(&mut self, action: Timeline) {
         match action {
             Timeline::New { nodes, seed } => {
-                let was_changed = self.replay.is_none() && !self.run.interventions().is_empty();
+                let was_changed = self.replay.is_none() && self.is_touched();
                 self.reset(Run::new(nodes.clamp(3, 9), seed));
                 self.ui.notice = was_changed.then_some(Notice::NewRun);
                 self.run_to_first_election();

@@ -79,6 +79,8 @@ pub struct Run {
     pub seed: u64,
     /// The lesson whose cluster this is; `None` for an ordinary cluster.
     pub lesson: Option<String>,
+    /// Whether this is the ordinary cluster of the first screen, which has no PreVote.
+    pub is_classic: bool,
     pub(crate) sim: Sim,
     /// The recording of real servers that is shown instead of the simulator.
     pub(crate) recording: Option<Recording>,
@@ -97,6 +99,17 @@ impl Run {
         Self::of(clusters::plain(nodes), seed, None)
     }
 
+    /// The cluster of the first screen at its start.
+    pub(crate) fn classic(nodes: u8, seed: u64) -> Self {
+        Self::of(clusters::classic(nodes), seed, None)
+    }
+
+    /// What links call the cluster. An ordinary one with PreVote needs no name.
+    pub(crate) fn name(&self) -> Option<String> {
+        let settings = || clusters::spelled_out(&clusters::classic(self.nodes), self.seed);
+        self.lesson.clone().or(self.is_classic.then(settings))
+    }
+
     /// The cluster of a lesson at its start. An unknown name gives an ordinary cluster.
     pub(crate) fn of_lesson(name: &str) -> Self {
         match clusters::named(name) {
@@ -108,8 +121,9 @@ impl Run {
         }
     }
 
-    fn of(config: SimSettings, seed: u64, lesson: Option<String>) -> Self {
+    pub(crate) fn of(config: SimSettings, seed: u64, lesson: Option<String>) -> Self {
         let nodes = config.nodes;
+        let is_classic = config == clusters::classic(nodes);
         let sim = Sim::launch(config, seed);
         let first = Checkpoint {
             event: sim.events(),
@@ -131,7 +145,8 @@ impl Run {
         Self {
             nodes,
             seed,
-            lesson,
+            lesson: lesson.filter(|_| !is_classic),
+            is_classic,
             sim,
             recording: None,
             branches: vec![branch],

@@ -1,9 +1,11 @@
 //! Reads the headline as a visitor does, in English, and checks what each sentence says.
 
 use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{CallEnd, SimAction};
 
 use super::truth::{Truth, numbers};
+use crate::state::new_role;
 
 /// Sentences that only invite, or that explain Raft in general.
 const GENERAL: [&str; 8] = [
@@ -28,7 +30,7 @@ impl Truth<'_> {
             &headline.text,
         );
         if is_alarm || has_fallen {
-            let has_bug = self.sim.settings().planted.is_some();
+            let has_bug = self.model.planted().is_some();
             return self.check(has_bug, "a guarantee breaks without a bug", &headline.text);
         }
         let is_title = self.model.shows_tree() && self.sim.nodes().any(|id| self.has_majority(id));
@@ -36,12 +38,11 @@ impl Truth<'_> {
             .into_iter()
             .filter(|_| !is_title)
         {
-            match self.judge(sentence) {
-                Some((words, is_true)) => self.check(is_true, words, sentence),
-                None => {
-                    let is_general = GENERAL.iter().any(|words| sentence.contains(words));
-                    self.check(is_general, "nobody checks this sentence", sentence);
-                }
+            let verdicts = self.judge(sentence);
+            let is_known = !verdicts.is_empty() || GENERAL.iter().any(|it| sentence.contains(it));
+            self.check(is_known, "nobody checks this sentence", sentence);
+            for (words, is_true) in verdicts {
+                self.check(is_true, words, sentence);
             }
         }
         let is_calm = ["whole again", "is the leader"]
@@ -54,8 +55,8 @@ impl Truth<'_> {
         );
     }
 
-    /// The words by which a sentence is recognised, and whether it is true.
-    fn judge(&self, sentence: &str) -> Option<(&'static str, bool)> {
+    /// The words by which a sentence is recognised, and whether what they claim is true.
+    fn judge(&self, sentence: &str) -> Vec<(&'static str, bool)> {
         let (sim, numbers) = (self.sim, numbers(sentence));
         let node = NodeId(numbers.first().copied().unwrap_or_default());
         let value = sentence
@@ -74,10 +75,23 @@ impl Truth<'_> {
         let is_held = self.holds(&format!("value leader /otter {value}"));
         let need = all as u64 / 2 + 1;
         let cheats = sim.settings().planted == Some(otterkeeper_sim::config::Flaw::CommitsAlone);
-        let candidates = sim
-            .nodes()
-            .filter(|id| self.holds(&format!("role {id} candidate")));
+        let in_role = |role| {
+            let nodes = sim.nodes().filter_map(|id| sim.node(id));
+            nodes.filter(move |it| it.role() == role)
+        };
+        let candidates = in_role(Role::Candidate);
+        let term = numbers.last().copied().unwrap_or_default();
+        let asking = in_role(Role::Candidate).filter(|it| it.term().0 == term);
+        let asking = Vec::from_iter(asking.map(|it| it.id()));
         let facts = [
+            ("rings drain", sim.leader().is_none()),
+            ("could win", in_role(Role::PreCandidate).count() > 0),
+            (
+                "ran out first",
+                asking.contains(&node) && self.was_first(node, term),
+            ),
+            ("compete for", asking.len() > 1),
+            ("votes of", self.has_won(&numbers)),
             ("is the leader", works),
             ("took over", works),
             ("whole again", works && is_whole),
@@ -137,9 +151,39 @@ impl Truth<'_> {
                     .is_some_and(|id| !value.is_empty() && self.entry_with(id, value).is_some()),
             ),
         ];
-        facts
-            .into_iter()
-            .find(|(words, _)| sentence.contains(words))
+        let said = facts.into_iter();
+        said.filter(|(words, _)| sentence.contains(words)).collect()
+    }
+
+    /// Whether none of the nodes that this one reaches became a candidate of this term before it.
+    fn was_first(&self, node: NodeId, term: u64) -> bool {
+        let roles = self
+            .model
+            .run
+            .journal()
+            .iter()
+            .filter_map(|it| new_role(&it.what));
+        let mut candidates = roles.filter(|it| it.1 == Role::Candidate && it.2.0 == term);
+        let is_near = |id| self.reach(id) > 1 && self.sim.link(id, node).up;
+        candidates
+            .find(|it| it.0 == node || is_near(it.0))
+            .map(|it| it.0)
+            == Some(node)
+    }
+
+    /// Whether the leader has had so many votes, of so many voters, in this term.
+    fn has_won(&self, numbers: &[u64]) -> bool {
+        let (&[votes, all, term, ..], Some(leader)) = (numbers, self.sim.leader()) else {
+            return false;
+        };
+        let stored = self.sim.nodes().filter_map(|id| self.sim.disk(id));
+        // A voter that has moved on to a later term no longer tells.
+        let given = stored.filter(|it| {
+            it.vote.term.0 > term || it.vote.term.0 == term && it.vote.voted_for == Some(leader)
+        });
+        self.sim.node(leader).is_some_and(|it| it.term().0 == term)
+            && (votes, all) == (all / 2 + 1, self.sim.nodes().count() as u64)
+            && given.count() as u64 >= votes
     }
 
     fn last_confirmed(&self) -> Option<&str> {

@@ -25,14 +25,17 @@ fn picture(model: &Model) -> Vec<String> {
             .iter()
             .map(|it| format!("message {}", it.text)),
     );
-    for row in model
-        .log_table()
+    let table = model.log_table();
+    for row in table
         .rows
         .iter()
         .filter(|_| progress(model).screen().shows_logs)
     {
-        for cell in &row.cells {
+        for (place, cell) in row.cells.iter().enumerate() {
             facts.push(match cell {
+                Cell::Entry(..) if table.columns.get(place).is_some_and(|it| !it.is_labelled) => {
+                    continue;
+                }
                 Cell::Entry(_, label, fate) => {
                     format!("log {} {} {fate:?}", row.node, crate::command::short(label))
                 }
@@ -59,7 +62,7 @@ fn picture(model: &Model) -> Vec<String> {
         };
         facts.extend(said.into_iter().flatten().map(|it| format!("{name} {it}")));
     }
-    for it in model.threads(&layout, &guests).0 {
+    for it in model.threads(&layout, &guests) {
         facts.push(format!(
             "{} {:?} {}",
             client_name(it.client),
@@ -73,7 +76,7 @@ fn picture(model: &Model) -> Vec<String> {
     for storage in model.storages() {
         let said = [storage.value, storage.fence]
             .into_iter()
-            .chain(storage.write.map(|it| it.2));
+            .chain(storage.write.map(|it| it.1));
         facts.extend(said.map(|it| format!("storage {it}")));
     }
     facts

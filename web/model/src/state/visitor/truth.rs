@@ -9,7 +9,7 @@ use otterkeeper_sim::request::{Op, Request};
 use otterkeeper_sim::scenario::holds;
 use otterkeeper_sim::sim::{Call, CallEnd, Sim, SimAction};
 
-use crate::state::{Cell, Fate, LogRow, Model, Outcome, Tie};
+use crate::state::{Cell, Column, Fate, LogRow, Model, Outcome, Tie};
 
 pub(super) struct Truth<'a> {
     pub(super) model: &'a Model,
@@ -36,11 +36,9 @@ impl<'a> Truth<'a> {
     /// The kind and the words of each claim that does not hold.
     pub(super) fn false_claims(mut self) -> Vec<(&'static str, String)> {
         let (model, planted) = (self.model, self.sim.settings().planted);
-        let is_plain_raft = model
-            .course
-            .lesson
-            .as_ref()
-            .is_some_and(|it| it.lesson.name == "roles");
+        let lesson = model.course.lesson.as_ref();
+        let is_classic = model.run.lesson.is_none() && planted == Some(Flaw::NoPreVote);
+        let is_plain_raft = is_classic || lesson.is_some_and(|it| it.lesson.name == "roles");
         self.check(
             is_plain_raft || model.planted() == planted,
             "a planted bug is concealed",
@@ -51,7 +49,7 @@ impl<'a> Truth<'a> {
         }
         self.check_islands();
         // With a planted bug there may be no single committed log to compare with.
-        if planted.is_none() {
+        if planted.is_none() || is_plain_raft {
             let table = model.log_table();
             for row in &table.rows {
                 self.check_row(row);
@@ -164,13 +162,22 @@ impl<'a> Truth<'a> {
         }
     }
 
-    fn check_columns(&mut self, row: &LogRow, columns: &[u64]) {
-        for (cell, index) in row.cells.iter().zip(columns) {
+    fn check_columns(&mut self, row: &LogRow, columns: &[Column]) {
+        let mut next = 1;
+        for (cell, column) in row.cells.iter().zip(columns) {
+            self.check(column.first == next, "the log has a hole", columns);
+            next = column.last + 1;
             if let Cell::Entry(id, ..) = cell {
-                self.check(id.index.0 == *index, "an entry has another index", cell);
+                let is_within = (column.first..next).contains(&id.index.0);
+                self.check(is_within, "an entry has another index", cell);
             }
         }
-        let marked = row.edge.map(|place| Index(columns[place]));
+        let end = self.sim.node(row.node).map(|it| it.last().index.0);
+        self.check(end < Some(next), "the log ends early", columns);
+        let marked = row.edge.map(|place| match row.cells[place] {
+            Cell::Entry(id, ..) => id.index,
+            _ => Index(columns[place].first),
+        });
         self.check(
             marked <= Some(self.sim.committed()),
             "the commit mark is ahead",
@@ -333,16 +340,14 @@ impl<'a> Truth<'a> {
                 said,
             );
         }
-        for thread in model.threads(&layout, &guests).0 {
+        for thread in model.threads(&layout, &guests) {
             let owner = node
                 .machine()
                 .tree()
                 .get(&thread.path)
                 .map(|it| it.stat().ephemeral_owner);
             let is_true = match thread.tie {
-                Tie::Owns | Tie::AlsoOwns => {
-                    client(thread.client).is_none_or(|it| Some(it.session) == owner)
-                }
+                Tie::Owns => client(thread.client).is_none_or(|it| Some(it.session) == owner),
                 Tie::Snapped => owner.is_none(),
                 Tie::Watches | Tie::Rings => {
                     client(thread.client).is_some()

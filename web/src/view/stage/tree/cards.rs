@@ -9,7 +9,8 @@ use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Guest, Model, News, Storage, Ui};
 use yew::prelude::*;
 
-use super::threads::{BELL, curve};
+use super::colour;
+use super::threads::BELL;
 use crate::browser::dom;
 use crate::model_handle::ModelHandle;
 use crate::view::stage::guests::{badge, test_id};
@@ -24,17 +25,12 @@ pub(super) fn cards(
     layout: &TreeLayout,
     guests: &[Guest],
 ) -> Html {
-    let seated = || guests.iter().zip(&layout.cards);
-    let clients = seated().map(|(guest, spot)| client(handle, model, layout, *guest, *spot));
+    let seated = guests.iter().zip(&layout.cards);
+    let clients = seated.map(|(guest, spot)| client(handle, model, layout, *guest, *spot));
     let storages = model.storages();
-    let placed = || storages.iter().zip(&layout.cards[guests.len()..]);
-    let writes = placed().filter_map(|(storage, to)| {
-        let (writer, news, _) = storage.write.as_ref()?;
-        let (_, from) = seated().find(|(guest, _)| guest.id == *writer)?;
-        Some(write(layout, *from, *to, *news))
-    });
-    let storages = placed().map(|(it, spot)| storage(model, layout, it, *spot));
-    html! { <><g>{ for storages }</g><g>{ for writes }</g><g>{ for clients }</g></> }
+    let placed = storages.iter().zip(&layout.cards[guests.len()..]);
+    let storages = placed.map(|(it, spot)| storage(model, layout, it, *spot));
+    html! { <><g>{ for storages }</g><g>{ for clients }</g></> }
 }
 
 fn client(
@@ -67,6 +63,11 @@ fn client(
             <path class="crown" d={CROWN} />
         </g>
     });
+    let y = if card.session.is_empty() {
+        5.0 + pitch / 2.0
+    } else {
+        5.0
+    };
     let said = card.news.as_ref().map_or("", |(_, text)| text);
     let label = format!("{}: {}, {} {said}", card.title, card.doing, card.session);
     let held = handle.clone();
@@ -77,13 +78,13 @@ fn client(
         }
     };
     html! {
-        <g key={guest.id.0} id={format!("card-{}", guest.id.0)} {class} role="button" tabindex="0"
+        <g key={guest.id.0} id={format!("card-{}", guest.id.0)} {class} style={colour(guest.id)} role="button" tabindex="0"
             data-testid={test_id(guest)} transform={spot.translate()} onclick={handle.on(Ui::ClientMenu(guest.id))} {onkeydown}>
             <title>{ label }</title>{ for icicles }
             { plate("lift", at(0.0, 3.0), size, 16) }{ plate("plate", at(0.0, 0.0), size, 16) }
-            { session_ring(letter, ring, card.left) }{ badge(letter, ring * 1.3, &sentence::client_name(guest.id)) }{ for crown }
-            { text("strong", at(x, 5.0 - pitch), clipped(&card.title, columns)) }
-            { text("doing", at(x, 5.0), clipped(&card.doing, columns)) }
+            { for card.left.map(|left| session_ring(letter, ring, left)) }{ badge(letter, ring * 1.3, &sentence::client_name(guest.id)) }{ for crown }
+            { text("strong", at(x, y - pitch), clipped(&card.title, columns)) }
+            { text("doing", at(x, y), clipped(&card.doing, columns)) }
             { text("small session", at(x, 4.0 + pitch), card.session) }
             { for card.token.map(|token| padlock(&model.words, layout, token)) }
             { for card.news.map(|(news, said)| note(model, layout, news, &said)) }
@@ -106,7 +107,7 @@ fn note(model: &Model, layout: &TreeLayout, news: News, said: &str) -> Html {
         clipped(said, if layout.is_tall { 18 } else { 24 }),
         look(news),
     );
-    let size = pill(&said, model.stage.text_growth(layout.size)).plus(18.0, 0.0);
+    let size = pill(&said, model.stage.text_growth(layout.size)).plus(28.0, 0.0);
     let spot = at(
         ((layout.card_size.x - size.x) / 2.0).min(0.0),
         (layout.card_size.y + size.y) / 2.0 - 4.0,
@@ -115,36 +116,18 @@ fn note(model: &Model, layout: &TreeLayout, news: News, said: &str) -> Html {
         <g class={classes!("pinned", class)} data-testid={class} transform={spot.translate()}>
             { plate("", at(0.0, 0.0), size, 11) }
             <path d={icon} transform={at(14.0 - size.x / 2.0, 0.0).translate()} />
-            { text("mid", at(9.0, 4.5), said) }
+            { text("mid", at(10.0, 4.5), said) }
         </g>
     }
 }
 
-/// The way of a write from a client to the storage, which ends in a tick or a cross.
-fn write(layout: &TreeLayout, from: Point, to: Point, news: News) -> Html {
-    let (size, (class, icon)) = (layout.card_size, look(news));
-    let (edge, pull) = if layout.is_tall {
-        (at(-size.x / 2.0 - 4.0, 18.0), at(-36.0, 0.0))
-    } else {
-        (at(44.0, -size.y / 2.0), at(0.0, -110.0))
-    };
-    let [from, to] = [from, to].map(|card| card.plus(edge.x, edge.y));
-    let way = [from, from.plus(pull.x, pull.y), to.plus(pull.x, pull.y), to];
-    html! {
-        <g class={classes!("pinned", class)}>
-            <path class="way" d={curve(way)} />
-            <g transform={to.translate()}><circle r="12" /><path d={icon} /></g>
-        </g>
-    }
-}
-
-fn session_ring(middle: Point, radius: f64, left: Option<(Span, Span)>) -> Html {
-    let part = left.map(|(left, all)| format!("{} 100", left.0 * 100 / all.0.max(1)));
+fn session_ring(middle: Point, radius: f64, (left, all): (Span, Span)) -> Html {
+    let part = format!("{} 100", left.0 * 100 / all.0.max(1));
     let r = radius.to_string();
     html! {
         <g class="session-ring" transform={format!("{} rotate(-90)", middle.translate())}>
             <circle class="timer track" r={r.clone()} />
-            { for part.map(|part| html! { <circle class="timer" {r} pathLength="100" stroke-dasharray={part} /> }) }
+            <circle class="timer" {r} pathLength="100" stroke-dasharray={part} />
         </g>
     }
 }
@@ -178,7 +161,7 @@ fn storage(model: &Model, layout: &TreeLayout, storage: &Storage, spot: Point) -
             { text("strong", at(x, 5.0 - pitch), model.words.get("card-storage")) }
             { text("doing", at(x, 5.0), clipped(&storage.value, 20)) }
             { text("small", at(x, 4.0 + pitch), &storage.fence) }
-            { for storage.write.as_ref().map(|(_, news, said)| note(model, layout, *news, said)) }
+            { for storage.write.as_ref().map(|(news, said)| note(model, layout, *news, said)) }
         </g>
     }
 }
