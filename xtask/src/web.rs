@@ -1,4 +1,4 @@
-//! `cargo xtask web`: builds the optimised page, then prints its size, measures it, photographs it or publishes it.
+//! `cargo xtask web`: builds the page, then prints its size, measures, photographs or publishes it.
 
 mod manual;
 mod publish;
@@ -32,19 +32,22 @@ pub(crate) fn web(
     if install::can_apt() {
         install::node()?;
     }
-    let page = page::optimised()?;
-    if measure {
-        return in_browser("tests/browser/measure.mjs", &page, []);
-    }
     if picture {
+        // The draft looks the same as the optimised page, and is built much sooner.
         let [pngjs, gifenc] = install::film_tools()?;
+        let page = page::draft()?;
         let tools = [
-            ("OTTERKEEPER_BIN", server::staging()?),
+            ("OTTERKEEPER_BIN", server::draft()?),
             ("OTTERKEEPER_PNGJS", pngjs),
             ("OTTERKEEPER_GIFENC", gifenc),
         ];
         return in_browser("tests/browser/picture.mjs", &page, tools);
     }
+    let page = page::optimised()?;
+    if measure {
+        return in_browser("tests/browser/measure.mjs", &page, []);
+    }
+
     let total = |suffix: Option<&str>| -> Result<u64> {
         let mut sum = 0;
         for path in files(&page)? {
