@@ -216,7 +216,6 @@ impl Component for App {
 }
 
 impl App {
-    /// The text of the live region.
     fn speech(&self) -> &str {
         self.spoken.as_ref().map_or("", |(_, text)| text)
     }

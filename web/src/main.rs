@@ -1,5 +1,8 @@
 //! The page: the playground, which runs a whole cluster of the core, and the real cluster if a server gives the page.
 
+#[macro_use]
+extern crate otterkeeper_web_model;
+
 mod app;
 mod browser;
 mod live;

@@ -8,7 +8,6 @@ use otterkeeper_web_model::export_format::Download;
 use otterkeeper_web_model::state::{Action, Model};
 use yew::{Callback, Properties};
 
-/// The model, shared by all components.
 #[derive(Clone)]
 pub(crate) struct ModelHandle {
     model: Rc<RefCell<Model>>,
@@ -75,10 +74,16 @@ impl ModelHandle {
         downloads.into_iter().for_each(|file| self.save.emit(file));
     }
 
+    /// A listener that gets this handle along with its event.
+    pub(crate) fn listener<E>(&self, listen: impl Fn(&Self, E) + 'static) -> Callback<E> {
+        let handle = self.clone();
+        Callback::from(move |event| listen(&handle, event))
+    }
+
     /// A listener that carries out an action.
     pub(crate) fn on<E>(&self, action: impl Into<Action>) -> Callback<E> {
-        let (handle, action) = (self.clone(), action.into());
-        Callback::from(move |_| handle.act(action.clone()))
+        let action = action.into();
+        self.listener(move |handle, _| handle.act(action.clone()))
     }
 }
 
@@ -147,7 +152,6 @@ impl Turns {
     }
 }
 
-/// The properties of every panel.
 #[derive(Clone, PartialEq, Properties)]
 pub(crate) struct PanelProps {
     pub(crate) handle: ModelHandle,

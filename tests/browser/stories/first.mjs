@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { advance } from "./lessons.mjs";
-import { mainTest, test } from "../support/suite.mjs";
+import { test } from "../support/suite.mjs";
 import { IS_DRAFT, ahead, command, drawn, leader, moment, press, until } from "../support/tab.mjs";
 
 const SIZES = [[1440, 900], [1024, 768], [844, 390], [390, 844]];

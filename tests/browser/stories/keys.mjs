@@ -262,11 +262,13 @@ export function keys({ settled }) {
       assert.deepEqual(await moment(page), after);
     },
     async M(page) {
-      await underWay(page, 1);
+      const beat = page.locator("#messages .beat").first();
+      await page.evaluate(() => window.otterkeeper.runUntil("kind-heartbeat"));
+      await beat.waitFor();
       await press(page, "m");
-      await page.waitForSelector("#messages.muted", { state: "attached" });
+      await beat.waitFor({ state: "detached" });
       await press(page, "m");
-      await page.waitForSelector("#messages:not(.muted)", { state: "attached" });
+      await beat.waitFor();
     },
     async "?"(page) {
       await press(page, "?");

@@ -58,7 +58,6 @@ pub(crate) fn classic(nodes: u8) -> SimSettings {
     config
 }
 
-/// All lessons.
 pub fn lessons() -> Vec<Rc<Lesson>> {
     thread_local! {
         // A test makes sure that every lesson can be parsed.

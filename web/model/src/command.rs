@@ -12,7 +12,6 @@ use otterkeeper_sim::service::command::{LogCommand, WriteRequest};
 use otterkeeper_sim::sim::{ClientEvent, ClientId};
 use otterkeeper_sim::wire;
 
-/// A parsed command.
 pub enum Parsed {
     Request(Request),
     /// Deletes a znode with its children, in as many requests as necessary.
@@ -32,7 +31,6 @@ pub enum Mistake {
     BadVersion(String),
 }
 
-/// A line of the console.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Line {
     /// The client that it is about; `None` for lines of the page itself.
@@ -44,7 +42,6 @@ pub struct Line {
     pub times: u32,
 }
 
-/// The contents of a line.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Body {
     Typed(String),
@@ -93,7 +90,6 @@ pub const USAGE: &[&str] = &[
     "kill 1, isolate leader, delay 1->2 50ms..90ms, clock-rate 3 1040, and all else that scenarios say",
 ];
 
-/// Parses one command.
 pub fn parse(text: &str) -> Result<Parsed, Mistake> {
     let words = split(text).map_err(|_| Mistake::OpenQuote)?;
     let mut words = words.iter().map(String::as_str);
@@ -314,45 +310,13 @@ pub fn lines(
 }
 
 /// ZooKeeper's name for an error.
-pub const fn error_name(error: Error) -> &'static str {
-    match error {
-        Error::Ok => "OK",
-        Error::SystemError => "SYSTEMERROR",
-        Error::RuntimeInconsistency => "RUNTIMEINCONSISTENCY",
-        Error::MarshallingError => "MARSHALLINGERROR",
-        Error::Unimplemented => "UNIMPLEMENTED",
-        Error::BadArguments => "BADARGUMENTS",
-        Error::NewConfigNoQuorum => "NEWCONFIGNOQUORUM",
-        Error::ReconfigInProgress => "RECONFIGINPROGRESS",
-        Error::NoNode => "NONODE",
-        Error::NoAuth => "NOAUTH",
-        Error::BadVersion => "BADVERSION",
-        Error::NoChildrenForEphemerals => "NOCHILDRENFOREPHEMERALS",
-        Error::NodeExists => "NODEEXISTS",
-        Error::NotEmpty => "NOTEMPTY",
-        Error::SessionExpired => "SESSIONEXPIRED",
-        Error::InvalidAcl => "INVALIDACL",
-        Error::AuthFailed => "AUTHFAILED",
-        Error::SessionMoved => "SESSIONMOVED",
-        Error::NotReadOnly => "NOTREADONLY",
-        Error::EphemeralOnLocalSession => "EPHEMERALONLOCALSESSION",
-        Error::NoWatcher => "NOWATCHER",
-        Error::ReconfigDisabled => "RECONFIGDISABLED",
-        Error::SessionClosedRequireSaslAuth => "SESSIONCLOSEDREQUIRESASLAUTH",
-        Error::QuotaExceeded => "QUOTAEXCEEDED",
-        Error::ThrottledOp => "THROTTLEDOP",
-        Error::OutcomeUnknown => "OUTCOMEUNKNOWN",
-    }
+pub fn error_name(error: Error) -> String {
+    error.name().replace('_', "")
 }
 
 /// ZooKeeper's name for a watch event.
-pub const fn event_name(kind: EventKind) -> &'static str {
-    match kind {
-        EventKind::NodeCreated => "NodeCreated",
-        EventKind::NodeDeleted => "NodeDeleted",
-        EventKind::NodeDataChanged => "NodeDataChanged",
-        EventKind::NodeChildrenChanged => "NodeChildrenChanged",
-    }
+pub fn event_name(kind: EventKind) -> String {
+    format!("{kind:?}")
 }
 
 /// The lines of a Stat, in the form of zkCli.

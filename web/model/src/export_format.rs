@@ -2,7 +2,6 @@
 
 use otterkeeper_sim::scenario::export::Kind;
 
-/// A format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
     /// The page's own: the only one that opens as fast as a link.
@@ -39,7 +38,6 @@ impl Format {
         }
     }
 
-    /// The extension of its files.
     const fn extension(self) -> &'static str {
         match self {
             Self::Trace => "trace",

@@ -4,7 +4,18 @@
 mod packed;
 mod particle;
 
-/// A language of the page.
+use otterkeeper_sim::base::id::{Index, NodeId, SessionId, Term};
+
+/// The arguments of a text, named as in `format!`: `args![node, term = vote.term]`.
+#[macro_export]
+macro_rules! args {
+    (@value $name:ident) => { $name };
+    (@value $name:ident $value:expr) => { $value };
+    ($($name:ident $(= $value:expr)?),* $(,)?) => {
+        [$((stringify!($name), $crate::i18n::Word::from(args!(@value $name $($value)?)))),*]
+    };
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Lang {
     En,
@@ -102,7 +113,7 @@ pub fn seconds(us: u64) -> String {
     format!("{}.{:03} s", us / 1_000_000, us / 1_000 % 1_000)
 }
 
-/// An argument of a text.
+#[derive(Clone)]
 pub enum Word {
     Text(String),
     Number(u64),
@@ -110,21 +121,29 @@ pub enum Word {
     Count(u64),
 }
 
-impl From<&str> for Word {
-    fn from(text: &str) -> Self {
-        Self::Text(text.to_owned())
-    }
+macro_rules! words_from {
+    ($($source:ty => $convert:expr,)*) => {
+        $(impl From<$source> for Word {
+            fn from(value: $source) -> Self {
+                ($convert)(value)
+            }
+        })*
+    };
 }
 
-impl From<String> for Word {
-    fn from(text: String) -> Self {
-        Self::Text(text)
-    }
+words_from! {
+    &str => |text: &str| Self::Text(text.to_owned()),
+    String => Self::Text,
+    u64 => Self::Number,
+    NodeId => |NodeId(id)| Self::Number(id),
+    SessionId => |SessionId(id)| Self::Number(id),
+    Term => |Term(term)| Self::Number(term),
+    Index => |Index(index)| Self::Number(index),
 }
 
-impl From<u64> for Word {
-    fn from(number: u64) -> Self {
-        Self::Number(number)
+impl<T: Clone + Into<Self>> From<&T> for Word {
+    fn from(value: &T) -> Self {
+        value.clone().into()
     }
 }
 

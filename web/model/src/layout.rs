@@ -23,7 +23,6 @@ const BELOW: f64 = 76.0;
 const REACH: f64 = 48.0;
 /// The distance of each direction of a link from the line between its nodes.
 const ASIDE: f64 = 4.5;
-/// The size of a speech bubble.
 pub const BUBBLE: Point = at(156.0, 66.0);
 /// How many clients without a card have room on each shore.
 const SEATS: usize = 12;
@@ -191,7 +190,6 @@ impl Layout {
         1 < self.islands.len()
     }
 
-    /// The middle of an otter.
     pub fn node(&self, id: NodeId) -> Point {
         let found = self.nodes.iter().find(|(one, _)| *one == id);
         found.map(|(_, spot)| *spot).unwrap_or_default()
@@ -386,13 +384,8 @@ fn circle(count: usize, mut radii: Point, is_phone: bool) -> Vec<Point> {
 
 /// Whether the line from `a` to `b` comes within `margin` of an otter's body or head.
 fn passes_behind(a: Point, b: Point, otter: Point, margin: f64) -> bool {
-    [(otter, 48.0), (otter.plus(0.0, -53.0), 21.0)]
-        .into_iter()
-        .any(|(middle, radius)| {
-            let along = (middle.x - a.x) * (b.x - a.x) + (middle.y - a.y) * (b.y - a.y);
-            let closest = between(a, b, (along / a.distance(b).powi(2)).clamp(0.0, 1.0));
-            closest.distance(middle) < radius + margin
-        })
+    let is_near = |middle: Point, radius: f64| middle.distance_to_line(a, b) < radius + margin;
+    is_near(otter, 48.0) || is_near(otter.plus(0.0, -53.0), 21.0)
 }
 
 fn touch(a: Point, b: Point) -> bool {

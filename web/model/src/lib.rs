@@ -3,12 +3,14 @@
 //!
 //! Only the page uses this package, and its interface can change with any release.
 
+#[macro_use]
+pub mod i18n;
+
 pub mod boards;
 pub mod clusters;
 pub mod command;
 pub mod derived;
 pub mod export_format;
-pub mod i18n;
 pub mod layout;
 pub mod live;
 pub mod message;

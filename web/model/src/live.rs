@@ -97,7 +97,6 @@ pub struct Live {
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub filter: String,
     pub znodes: Znodes,
-    /// Whether the visitor has allowed changes.
     pub is_unlocked: bool,
     /// The token of the servers' administrators, if they have one.
     pub token: String,

@@ -19,7 +19,7 @@ pub use self::finding::{finding, halt, misfit};
 pub use self::intervention::intervention_text;
 pub use self::message::{end, flight, kind, says};
 use crate::clusters::WORKLOAD;
-use crate::i18n::Words;
+use crate::i18n::{Word, Words};
 
 /// The source of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,7 +30,6 @@ pub enum Actor {
     Check,
 }
 
-/// The source of an event.
 pub fn actor(what: &EventDetail) -> Actor {
     match what {
         EventDetail::Note { node, .. }
@@ -49,7 +48,6 @@ pub fn actor(what: &EventDetail) -> Actor {
     }
 }
 
-/// An event as a sentence.
 pub fn sentence(words: &Words, event: &SimEvent) -> String {
     match &event.what {
         EventDetail::Note { node, note } => noted(words, node.0, note),
@@ -68,40 +66,24 @@ pub fn sentence(words: &Words, event: &SimEvent) -> String {
                 LossReason::Dropped => "lost-dropped",
                 LossReason::NotAdmitted => "lost-not-admitted",
             };
-            let what = kind(words, cargo);
-            words.with(
-                key,
-                &[
-                    ("what", what.into()),
-                    ("from", end(words, *from).into()),
-                    ("to", end(words, *to).into()),
-                ],
-            )
+            let (from, to) = (end(words, *from), end(words, *to));
+            words.with(key, &args![what = kind(words, cargo), from, to])
         }
-        EventDetail::Booted { node } => words.with("booted", &[("node", node.0.into())]),
-        EventDetail::Died { node, lost: 0 } => words.with("died", &[("node", node.0.into())]),
+        EventDetail::Booted { node } => words.with("booted", &args![node]),
+        EventDetail::Died { node, lost: 0 } => words.with("died", &args![node]),
         EventDetail::Died { node, lost } => words.with(
             "died-lost",
-            &[
-                ("node", node.0.into()),
-                ("lost", crate::i18n::Word::Count(u64::from(*lost))),
-            ],
+            &args![node, lost = Word::Count(u64::from(*lost))],
         ),
-        EventDetail::Halted { node, why } => words.with(
-            "halted",
-            &[("node", node.0.into()), ("why", halt(words, why).into())],
-        ),
+        EventDetail::Halted { node, why } => {
+            words.with("halted", &args![node, why = halt(words, why)])
+        }
         EventDetail::Client { client, event } => client_sentence(words, *client, event),
         EventDetail::Intervened(one) => intervention_text(words, one),
         EventDetail::Violated(violation) => {
             let name = guarantee(words, violation.property);
-            words.with(
-                "violated",
-                &[
-                    ("name", name.into()),
-                    ("text", finding(words, &violation.seen).into()),
-                ],
-            )
+            let text = finding(words, &violation.seen);
+            words.with("violated", &args![name, text])
         }
         _ => String::new(),
     }
@@ -114,6 +96,12 @@ pub fn client_name(client: ClientId) -> String {
         hook.to_ascii_uppercase()
     } else {
         hook
+    }
+}
+
+impl From<ClientId> for Word {
+    fn from(client: ClientId) -> Self {
+        Self::Text(client_name(client))
     }
 }
 
@@ -137,7 +125,6 @@ pub fn stored_name(data: &str) -> String {
     id.map_or_else(|| data.to_owned(), |id| client_name(ClientId(id)))
 }
 
-/// The short name of a guarantee.
 pub fn guarantee(words: &Words, guarantee: Property) -> String {
     words.get(&guarantee_key("invariant", guarantee))
 }
@@ -155,14 +142,18 @@ pub(crate) fn guarantee_key(kind: &str, guarantee: Property) -> String {
     }
 }
 
-/// The name of a role.
 pub fn role(words: &Words, role: Role) -> String {
-    words.get(match role {
+    words.get(role_name(role))
+}
+
+/// The key of a role's name.
+pub const fn role_name(role: Role) -> &'static str {
+    match role {
         Role::Follower => "role-follower",
         Role::PreCandidate => "role-pre-candidate",
         Role::Candidate => "role-candidate",
         Role::Leader => "role-leader",
-    })
+    }
 }
 
 /// The reason for which a connection was closed; `None` if it broke.
@@ -191,7 +182,7 @@ pub fn percent(per_mille: u32) -> String {
 
 /// A sentence about a node, with the other numbers that it names.
 fn of_node(words: &Words, node: u64, key: &str, numbers: &[(&str, u64)]) -> String {
-    let mut arguments = vec![("node", node.into())];
+    let mut arguments = Vec::from(args![node]);
     arguments.extend(numbers.iter().map(|&(name, number)| (name, number.into())));
     words.with(key, &arguments)
 }
@@ -244,12 +235,7 @@ fn raft_note(words: &Words, node: u64, note: &RaftNote) -> String {
                 (false, Some(_)) => "vote-refused",
             };
             let why = refused.as_ref().map(|refusal| refusal_text(words, refusal));
-            let arguments = [
-                ("node", node.into()),
-                ("candidate", candidate.0.into()),
-                ("term", term.0.into()),
-                ("why", why.unwrap_or_default().into()),
-            ];
+            let arguments = args![node, candidate, term, why = why.unwrap_or_default()];
             words.with(key, &arguments)
         }
         RaftNote::Truncated { from, to, leader } if from == to => {
@@ -323,24 +309,20 @@ const fn role_key(role: Role, why: RoleReason) -> &'static str {
 /// Why a node refuses its vote.
 fn refusal_text(words: &Words, refusal: &VoteRefusal) -> String {
     match refusal {
-        VoteRefusal::OldTerm { own } => words.with("refusal-old-term", &[("own", own.0.into())]),
-        VoteRefusal::VotedFor { other } => {
-            words.with("refusal-voted", &[("other", other.0.into())])
-        }
+        VoteRefusal::OldTerm { own } => words.with("refusal-old-term", &args![own]),
+        VoteRefusal::VotedFor { other } => words.with("refusal-voted", &args![other]),
         VoteRefusal::LogBehind { own, theirs } => words.with(
             "refusal-log",
-            &[
-                ("own", own.index.0.into()),
-                ("ownterm", own.term.0.into()),
-                ("theirs", theirs.index.0.into()),
-                ("theirterm", theirs.term.0.into()),
+            &args![
+                own = own.index.0,
+                ownterm = own.term.0,
+                theirs = theirs.index.0,
+                theirterm = theirs.term.0
             ],
         ),
-        VoteRefusal::LeaderAlive { leader } => {
-            words.with("refusal-leader", &[("leader", leader.0.into())])
-        }
+        VoteRefusal::LeaderAlive { leader } => words.with("refusal-leader", &args![leader]),
         VoteRefusal::Promised { to: Some(leader) } => {
-            words.with("refusal-promised", &[("leader", leader.0.into())])
+            words.with("refusal-promised", &args![leader])
         }
         VoteRefusal::Promised { to: None } => words.get("refusal-restarted"),
     }

@@ -62,12 +62,12 @@ pub use self::playback::bookmark::Bookmark;
 use self::playback::travel::UndoHistory;
 pub use self::playback::until::Until;
 use self::timeline::branches::Comparison;
-pub use self::timeline::message_trace::MessageTrace;
+pub use self::timeline::message_trace::{MessageTrace, ended};
 use self::timeline::recorded;
 pub use self::timeline::recorded::Recorded;
 pub use self::timeline::run::{Branch, Fork, Run};
-pub use self::timeline::weight::{is_heartbeat, weight};
-use self::timeline::weight::{is_in_journal, new_role};
+use self::timeline::weight::is_in_journal;
+pub use self::timeline::weight::{client_event, is_heartbeat, new_role, raft_note, weight};
 use self::ui::UiState;
 use self::ui::diagram::DiagramState;
 pub use self::ui::panels::{HeldTree, Panels};
@@ -101,12 +101,15 @@ pub enum Sheet {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Notice {
     /// A shared run was executed and has another digest. `core` is whether this core made the link.
-    Differs { theirs: u64, ours: u64, core: bool },
+    Differs {
+        theirs: u64,
+        ours: u64,
+        core: bool,
+    },
     /// A link or file was refused.
     BadLink(OpenError),
     /// A shared run is being executed: thousandths done.
     Replaying(u32),
-    /// The link is on the clipboard.
     Copied,
     /// Another run has begun, and the one before is a step back in the browser's history.
     NewRun,
@@ -116,7 +119,6 @@ pub enum Notice {
     Link(String),
     /// `RunUntil` reached its limit.
     NotReached,
-    /// What an invariant promises.
     Promise(Property),
     /// An export is being written: hundredths done.
     Working(u32),
@@ -252,7 +254,9 @@ impl Model {
         }
         self.work(ms);
         if self.playback.playing && !self.course.shows_list() && self.ui.sheet.is_none() {
-            self.play(ms.clamp(0.0, 100.0) * 1_000.0);
+            let us = ms.clamp(0.0, 100.0) * 1_000.0;
+            self.hold_headline(us);
+            self.play(us);
             self.after_change();
         }
         self.judge_when_due(ms);
@@ -308,6 +312,9 @@ impl Model {
             || self.run.recording.is_some() && !recorded::is_allowed(&action)
         {
             return;
+        }
+        if !matches!(action, Action::Ui(Ui::Refresh)) {
+            self.playback.release_headline();
         }
         let is_deed = matches!(
             action,
@@ -463,6 +470,7 @@ impl Model {
         self.judged = Judged::default();
         self.sliders = initial_sliders(&self.run);
         self.stage.moved = Moved::default();
+        self.stage.boxes.take();
         self.leave_course();
         self.diagram.left_edge = None;
         self.ui.notice = None;

@@ -3,7 +3,6 @@
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::{ClientId, FlightId};
 
-/// A selected part of the stage.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Selection {
     Node(NodeId),
@@ -41,18 +40,8 @@ impl Tab {
     ];
 
     /// As it stands in the markup.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Lesson => "lesson",
-            Self::Story => "story",
-            Self::Inspect => "inspect",
-            Self::Znodes => "znodes",
-            Self::Clients => "clients",
-            Self::History => "history",
-            Self::Logs => "logs",
-            Self::Runs => "runs",
-            Self::Network => "network",
-        }
+    pub fn name(self) -> &'static str {
+        self.key().trim_start_matches("tab-")
     }
 
     /// The key of its name, which is also the id of its button.
@@ -70,7 +59,6 @@ impl Tab {
         }
     }
 
-    /// The tab of a name.
     pub fn called(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|tab| tab.name() == name)
     }
@@ -92,10 +80,8 @@ pub struct ViewState {
     /// The node whose tree is shown.
     pub at: Option<NodeId>,
     pub client: Option<ClientId>,
-    /// Whether the space-time diagram is open.
     pub diagram: Option<bool>,
     /// Whether the stage shows the tree, and not the raft.
     pub is_tree: bool,
-    /// The visitor's name for the branch.
     pub branch: Option<String>,
 }

@@ -19,7 +19,6 @@ pub(crate) const TREE: &str = "#/tree";
 /// The address of the page on running a real cluster.
 pub(crate) const SERVER: &str = "#/server";
 
-/// The fragment of the page's address.
 pub(crate) fn fragment() -> String {
     let window = web_sys::window();
     let hash = window.and_then(|window| window.location().hash().ok());

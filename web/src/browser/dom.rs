@@ -2,7 +2,9 @@
 
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
-use web_sys::{Document, Element, Event, EventTarget, HtmlInputElement, HtmlSelectElement};
+use web_sys::{
+    Document, Element, Event, EventTarget, HtmlInputElement, HtmlSelectElement, KeyboardEvent,
+};
 
 /// How long the page takes to draw what an action has opened, in ms.
 const DRAWN_MS: u32 = 30;
@@ -20,12 +22,10 @@ pub(crate) fn document() -> Option<Document> {
     web_sys::window()?.document()
 }
 
-/// The element that has the focus.
 pub(crate) fn focused() -> Option<Element> {
     document()?.active_element()
 }
 
-/// The element with an id.
 pub(crate) fn element(id: &str) -> Option<Element> {
     document()?.get_element_by_id(id)
 }
@@ -126,4 +126,23 @@ pub(crate) fn focus(id: &str) {
 pub(crate) fn focus_later(id: impl Into<String>) {
     let id = id.into();
     gloo_timers::callback::Timeout::new(DRAWN_MS, move || focus(&id)).forget();
+}
+
+/// Moves through the items of a menu, which a selector finds, with
+/// the keys that would otherwise select another node, or seek.
+pub(crate) fn move_focus(event: &KeyboardEvent, items: &str) -> Option<()> {
+    let items = document()?.query_selector_all(items).ok()?;
+    let last = items.length().checked_sub(1)?;
+    let focused = focused().map(Into::into);
+    let place = (0..=last).find(|place| items.item(*place) == focused);
+    let next = match &*event.key() {
+        "ArrowDown" => place.filter(|it| *it < last).map_or(0, |it| it + 1),
+        "ArrowUp" => place.and_then(|it| it.checked_sub(1)).unwrap_or(last),
+        "Home" => 0,
+        "End" => last,
+        _ => return None,
+    };
+    consume(event);
+    call(&items.item(next)?.into(), "focus", &JsValue::UNDEFINED);
+    Some(())
 }

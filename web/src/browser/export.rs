@@ -8,10 +8,9 @@ use otterkeeper_sim::flight::wire::MAGIC;
 use otterkeeper_web_model::export_format::{Download, Format};
 use otterkeeper_web_model::shared_run::{OpenError, SharedRun};
 use otterkeeper_web_model::state::{Action, Recorded, Ui};
-use wasm_bindgen::JsCast;
+use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{
-    Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlElement, HtmlInputElement, Url,
-    XmlSerializer,
+    Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlInputElement, Url, XmlSerializer,
 };
 
 use crate::browser::{dom, js};
@@ -28,7 +27,6 @@ pub(crate) fn save(handle: &ModelHandle, format: Format) {
     handle.act(Action::Export(format));
 }
 
-/// Has the browser save a file.
 pub(crate) fn download(file: &Download) {
     save_file(&file.file_name(), file.mime(), &file.bytes);
 }
@@ -43,13 +41,10 @@ pub(crate) fn save_file(name: &str, mime: &str, bytes: &[u8]) {
     let Ok(url) = Url::create_object_url_with_blob(&blob) else {
         return;
     };
-    let link = dom::document()
-        .and_then(|document| document.create_element("a").ok())
-        .and_then(|link| link.dyn_into::<HtmlElement>().ok());
-    if let Some(link) = link {
+    if let Some(link) = dom::document().and_then(|it| it.create_element("a").ok()) {
         let _ = link.set_attribute("href", &url);
         let _ = link.set_attribute("download", name);
-        link.click();
+        dom::call(&link, "click", &JsValue::UNDEFINED);
     }
     // The browser has read the file by then.
     gloo_timers::callback::Timeout::new(10_000, move || {

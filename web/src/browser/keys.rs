@@ -7,7 +7,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::state::{Action, Client, Intervene, Lanes, Learn, Model, Travel, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
 use wasm_bindgen::{JsCast, JsValue};
-use web_sys::{Element, Event, HtmlElement, KeyboardEvent};
+use web_sys::{Element, Event, KeyboardEvent};
 
 use crate::browser::dom::{self, focus, focus_later};
 use crate::browser::share;
@@ -85,9 +85,7 @@ fn has_stage(model: &Model) -> bool {
 }
 
 fn blur(field: &Element) {
-    if let Some(field) = field.dyn_ref::<HtmlElement>() {
-        let _ = field.blur();
-    }
+    dom::call(field, "blur", &JsValue::UNDEFINED);
 }
 
 /// Whether a form field uses a key itself. Sliders and check boxes use few.

@@ -9,7 +9,6 @@ use crate::browser::address::{LINK, fragment, head, place, with_note};
 use crate::browser::history;
 use crate::model_handle::ModelHandle;
 
-/// How many runs are kept.
 const RUNS: usize = 12;
 /// The names in the browser's storage.
 const LANGUAGE: &str = "otterkeeper.language";

@@ -75,19 +75,15 @@ fn state(model: &Model, live: &Live) -> Html {
     }
     let others = cluster.members.iter().filter(|one| one.id.0 != cluster.by);
     let others = others.map(|one| {
-        let name = words.with("end-node", &[("node", one.id.0.into())]);
+        let name = words.with("end-node", &args![node = one.id]);
         html! { <>{ " " }<a key={one.id.0} href={format!("//{}/", one.address)}>{ name }</a></> }
     });
-    let others: Vec<Html> = others.collect();
-    html! { <p class="hint bad" role="status" data-testid="live-state" data-lost="true"><span>{ words.with("live-lost", &[by]) }{ others }</span></p> }
+    html! { <p class="hint bad" role="status" data-testid="live-state" data-lost="true"><span>{ words.with("live-lost", &[by]) }{ for others }</span></p> }
 }
 
 /// A server's state, and its advice with the commands set as code.
 fn waiting(words: &Words, node: u64, waits: &Waits) -> Html {
-    let state = words.with(
-        "live-waits",
-        &[("node", node.into()), ("state", waits.state.clone().into())],
-    );
+    let state = words.with("live-waits", &args![node, state = waits.state.clone()]);
     let advice = waits.advice.split('`').enumerate().map(|(at, part)| {
         if at % 2 == 1 {
             html! { <code>{ part.to_owned() }</code> }
@@ -150,8 +146,9 @@ fn side_tabs(props: &PanelProps, model: &Model, live: &Live) -> Html {
         side => side,
     };
     let place = Side::ALL.iter().position(|side| *side == chosen);
-    let handle = props.handle.clone();
-    let choose = Callback::from(move |place: usize| live::show(&handle, Side::ALL[place]));
+    let choose = props
+        .handle
+        .listener(move |handle, place: usize| live::show(handle, Side::ALL[place]));
     tabs(names.collect(), place.unwrap_or(0), props.narrow, &choose)
 }
 
@@ -163,8 +160,7 @@ fn button(
     does: impl Fn(&ModelHandle) + 'static,
 ) -> Html {
     let name = handle.read().words.get(key);
-    let handle = handle.clone();
-    let onclick = Callback::from(move |_: MouseEvent| does(&handle));
+    let onclick = handle.listener(move |handle, _: MouseEvent| does(handle));
     html! { <button key={key} class={classes!("btn", class)} data-testid={key} {onclick}>{ name }</button> }
 }
 

@@ -74,6 +74,16 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     }
 }
 
+/// The listener with which Enter opens a menu and moves the focus into it.
+fn opens_menu(handle: &ModelHandle, menu: Ui) -> Callback<KeyboardEvent> {
+    handle.listener(move |handle, event: KeyboardEvent| {
+        if event.key() == "Enter" {
+            handle.act(menu.clone());
+            dom::focus_later("menu");
+        }
+    })
+}
+
 fn view_box(size: Point) -> String {
     let Point { x, y } = size;
     format!("{:.0} {:.0} {x:.0} {y:.0}", -x / 2.0, -y / 2.0)
@@ -89,16 +99,15 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
     if model.is_real() {
         return html! {};
     }
-    let handle = handle.clone();
-    let pick = Callback::from(move |event: MouseEvent| {
+    let pick = handle.listener(move |handle, event: MouseEvent| {
         if let Some(id) = dom::closest_number(&event, "data-flight") {
             handle.act(Ui::Select(Some(Selection::Message(FlightId(id)))));
         }
     });
-    let muted = model.ui.heartbeats_hidden.then_some("muted");
+
     html! {
         <>
-            <g id="messages" class={muted} tabindex="0" role="group" aria-label={model.words.get("stage-messages")} aria-keyshortcuts="F" onclick={pick}></g>
+            <g id="messages" tabindex="0" role="group" aria-label={model.words.get("stage-messages")} aria-keyshortcuts="F" onclick={pick}></g>
             <g id="bursts"></g>
         </>
     }
@@ -112,7 +121,7 @@ fn headline(handle: &ModelHandle, model: &Model) -> Html {
     let (words, headline) = (&model.words, model.headline());
     let text = &headline.text;
     let named = headline.node.and_then(|id| {
-        let name = words.with("end-node", &[("node", id.0.into())]);
+        let name = words.with("end-node", &args![node = id]);
         let start = text.to_ascii_lowercase().find(&name)?;
         let (end, class) = (start + name.len(), otter::hue(model.cluster().member(id)));
         Some(html! { <>{ &text[..start] }<span {class}>{ &text[start..end] }</span>{ &text[end..] }</> })

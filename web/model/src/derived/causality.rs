@@ -113,7 +113,6 @@ fn has_arrived(trace: &MessageTrace) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::i18n::Lang;
     use crate::state::{Client, Intervene, Lanes, Ui};
     use otterkeeper_sim::base::time::Span;
 
@@ -141,8 +140,7 @@ mod tests {
 
     #[test]
     fn causes_and_effects_are_those_that_messages_connect() {
-        let mut model = Model::new(5, 42, Lang::En);
-        model.seek(Span::from_ms(900));
+        let mut model = Model::at_ms(900);
         model.update(Lanes::ToggleLens);
         model.update(Client::Write(None));
         model.update(Intervene::Loss(200));

@@ -2,15 +2,16 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::node::Note;
-use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{ClientId, End, EventDetail, SimAction};
 
 use crate::clusters::WORKLOAD;
 use crate::derived::causality::Lens;
+use crate::layout::geometry::at;
 use crate::message::kind::KINDS;
 use crate::sentence;
-use crate::state::{MessageTrace, Model};
+use crate::state::{MessageTrace, Model, new_role};
 
 /// The left end of the lanes, and the height of the scale below them.
 pub const LEFT: f64 = 40.0;
@@ -46,7 +47,6 @@ pub struct Mark {
     pub bad: bool,
 }
 
-/// The diagram.
 pub struct Diagram {
     width: f64,
     height: f64,
@@ -115,15 +115,7 @@ impl Diagram {
     fn take_traces(&mut self, model: &Model) {
         let left = self.start.0 + self.from as u64;
         let right = left + self.span as u64;
-        let under_way = model.cluster().packets().map(|flight| {
-            let ends = (flight.from, flight.to);
-            MessageTrace::under_way(
-                flight.id,
-                ends,
-                (flight.sent, flight.arrives),
-                &flight.cargo,
-            )
-        });
+        let under_way = model.cluster().packets().map(MessageTrace::under_way);
         let ended = model.run.traces().iter().rev();
         let ended = ended.take_while(|trace| left <= trace.ended.0).copied();
         let shown = |trace: &MessageTrace| {
@@ -150,11 +142,8 @@ impl Diagram {
         for event in model.run.journal() {
             let at = model.run.since_start(event.time).0 as f64;
             let (mark, bad) = match &event.what {
-                EventDetail::Note {
-                    node,
-                    note: Note::Raft(RaftNote::Role { role, term, .. }),
-                } => {
-                    change(self, *node, at, State::Up(*role), Some(term.0));
+                what if let Some((node, role, term)) = new_role(what) => {
+                    change(self, node, at, State::Up(role), Some(term.0));
                     continue;
                 }
                 EventDetail::Died { node, .. } => {
@@ -257,10 +246,7 @@ impl Diagram {
     pub fn near(&self, x: f64, y: f64) -> Option<&MessageTrace> {
         let near = self.traces.iter().filter_map(|trace| {
             let [ax, ay, bx, by] = self.trace(trace)?;
-            let (dx, dy) = (bx - ax, by - ay);
-            let square = (dx * dx + dy * dy).max(1.0);
-            let part = (((x - ax) * dx + (y - ay) * dy) / square).clamp(0.0, 1.0);
-            let away = (x - ax - part * dx).hypot(y - ay - part * dy);
+            let away = at(x, y).distance_to_line(at(ax, ay), at(bx, by));
             (away < 7.0).then_some((away, trace))
         });
         near.min_by(|a, b| a.0.total_cmp(&b.0))
@@ -296,7 +282,6 @@ impl Diagram {
     }
 }
 
-/// The name of an end's lane.
 pub fn name(end: End) -> String {
     match end {
         End::Node(id) => id.to_string(),
@@ -338,19 +323,12 @@ fn shared(end: End) -> End {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::i18n::Lang;
     use crate::state::{Intervene, Lanes, Model, Travel, Ui};
     use otterkeeper_sim::base::time::Span;
 
-    fn led() -> Model {
-        let mut model = Model::new(5, 42, Lang::En);
-        model.seek(Span::from_ms(1_500));
-        model
-    }
-
     #[test]
     fn a_message_is_drawn_from_where_it_left_to_where_it_arrived() {
-        let model = led();
+        let model = Model::at_ms(1_500);
         let diagram = Diagram::of(&model, 1_000.0, 200.0);
         assert!(10 < diagram.traces.len(), "{}", diagram.traces.len());
         for trace in diagram.traces.iter().filter(|trace| trace.event > 0) {
@@ -364,7 +342,7 @@ mod tests {
 
     #[test]
     fn a_click_on_a_way_goes_to_a_moment_at_which_it_was_under_way() {
-        let mut model = led();
+        let mut model = Model::at_ms(1_500);
         let (id, at) = {
             let diagram = Diagram::of(&model, 1_000.0, 200.0);
             let trace = diagram
@@ -382,7 +360,7 @@ mod tests {
 
     #[test]
     fn a_lane_shows_who_led_and_who_was_down() {
-        let mut model = led();
+        let mut model = Model::at_ms(1_500);
         let leader = model.leader().expect("a leader");
         model.update(Ui::Select(Some(crate::view_state::Selection::Node(leader))));
         model.update(Intervene::Kill);
@@ -404,12 +382,12 @@ mod tests {
 
     #[test]
     fn as_many_clients_have_lanes_as_there_is_room_for() {
-        let mut model = led();
+        let mut model = Model::at_ms(1_500);
         for client in 1..=12 {
             let line = format!("client-{client} at {}", client % 5 + 1);
             model.update(Intervene::Script(line));
         }
-        model.seek(Span(model.run.now().0 + 100_000));
+        model.pass(100);
         let clients = |height| {
             let diagram = Diagram::of(&model, 1_000.0, height);
             let is_client = |end: &&End| matches!(end, End::Client(_));
@@ -425,7 +403,7 @@ mod tests {
 
     #[test]
     fn the_picture_is_moved_into_the_past_and_back_to_the_present() {
-        let mut model = led();
+        let mut model = Model::at_ms(1_500);
         let edge = |model: &Model| Diagram::of(model, 1_000.0, 200.0).time(LEFT);
         let present = edge(&model);
         model.update(Lanes::Pan(-500));
@@ -447,7 +425,7 @@ mod tests {
 
     #[test]
     fn lanes_are_hidden_and_messages_found_by_words() {
-        let mut model = led();
+        let mut model = Model::at_ms(1_500);
         let leader = model.leader().expect("a leader");
         let all = Diagram::of(&model, 1_000.0, 200.0);
         let bright = |model: &Model| {
@@ -480,7 +458,7 @@ mod tests {
 
     #[test]
     fn times_are_written_in_round_steps() {
-        let mut model = led();
+        let mut model = Model::at_ms(1_500);
         for zoom in -4..=8 {
             model.diagram.zoom = zoom;
             let ticks = Diagram::of(&model, 1_000.0, 200.0).ticks();

@@ -140,7 +140,7 @@ mod tests {
     fn a_tree_of_thousands_is_shown_a_page_at_a_time() {
         let mut model = Model::new(3, 42, Lang::En);
         model.seek(Span::from_ms(1_500));
-        model.update(Client::Command("create /all 1".to_owned()));
+        model.type_in("create /all 1");
         for number in 0..3_000 {
             let inner = if number % 100 == 7 {
                 "/all/in-"

@@ -90,15 +90,12 @@ pub fn value(model: &Model, id: NodeId, key: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::i18n::Lang;
     use crate::state::{Client, Intervene, Ui};
     use crate::view_state::Selection;
-    use otterkeeper_sim::base::time::Span;
 
     #[test]
     fn a_node_that_is_cut_off_falls_behind_in_its_values() {
-        let mut model = Model::new(5, 42, Lang::En);
-        model.seek(Span::from_ms(1_500));
+        let mut model = Model::at_ms(1_500);
         let leader = model.leader().expect("a leader");
         let lonely = NodeId(leader.0 % 5 + 1);
         let other = NodeId(lonely.0 % 5 + 1);
@@ -111,7 +108,7 @@ mod tests {
         model.update(Intervene::IsolateOrRejoin);
         for _ in 0..3 {
             model.update(Client::Write(None));
-            model.seek(Span(model.run.now().0 + 100_000));
+            model.pass(100);
         }
         let written = number(&model, leader, "value-last");
         assert_eq!(number(&model, other, "value-lag"), 0);

@@ -21,7 +21,6 @@ pub(super) fn particles() -> impl Iterator<Item = (&'static str, [&'static str; 
     })
 }
 
-/// Replaces each particle by its form.
 pub(super) fn fit(text: &str) -> String {
     let mut fitted = String::with_capacity(text.len());
     let mut rest = text;

@@ -1,6 +1,5 @@
 //! Points and lines on the stage, in the units of its view box.
 
-/// A position on the stage.
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
 pub struct Point {
     pub x: f64,
@@ -18,6 +17,13 @@ impl Point {
 
     pub fn distance(self, other: Self) -> f64 {
         (other.x - self.x).hypot(other.y - self.y)
+    }
+
+    /// The distance to the closest point between `a` and `b`.
+    pub fn distance_to_line(self, a: Self, b: Self) -> f64 {
+        let along = (self.x - a.x) * (b.x - a.x) + (self.y - a.y) * (b.y - a.y);
+        let part = along / a.distance(b).powi(2).max(1.0);
+        self.distance(between(a, b, part.clamp(0.0, 1.0)))
     }
 
     /// The point at this distance in the direction of another.

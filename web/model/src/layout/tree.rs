@@ -21,6 +21,8 @@ pub struct Box {
     pub middle: Point,
     /// The middle of its parent, which may be the raft.
     pub parent: Point,
+    /// Its position among its siblings.
+    slot: usize,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -33,17 +35,18 @@ pub struct TreeLayout {
     pub box_size: Point,
     pub boxes: Vec<Box>,
     pub card_size: Point,
-    /// The middles of the cards.
     pub cards: Vec<Point>,
 }
 
 impl TreeLayout {
     /// The `deleted` znodes keep their places, unless that leaves a living one without room.
-    /// A directory in `places` always has room for that many children, and for no more.
+    /// A directory in `places` always has room for that many children, and for no more. Those
+    /// stay where they were `before`.
     pub fn new(
         tree: Option<&Tree>,
         deleted: &[Znode<'_>],
         places: &[(&str, usize)],
+        before: &[Box],
         cards: usize,
         aspect: Aspect,
     ) -> Self {
@@ -52,6 +55,7 @@ impl TreeLayout {
             is_tall,
             deleted,
             places,
+            before,
             boxes: Vec::new(),
             leaves: 0,
             rows: 0,
@@ -61,7 +65,7 @@ impl TreeLayout {
             walk.children(tree, "/", 0);
         }
         if !deleted.is_empty() && walk.boxes.iter().any(|one| one.path.is_empty()) {
-            return Self::new(tree, &[], places, cards, aspect);
+            return Self::new(tree, &[], places, before, cards, aspect);
         }
         let (mut boxes, leaves) = (walk.boxes, walk.leaves as f64);
         let lowest = walk.lowest;
@@ -196,6 +200,7 @@ struct Walk<'a> {
     is_tall: bool,
     deleted: &'a [Znode<'a>],
     places: &'a [(&'a str, usize)],
+    before: &'a [Box],
     boxes: Vec<Box>,
     leaves: usize,
     rows: usize,
@@ -220,26 +225,45 @@ impl Walk<'_> {
         children.extend(self.deleted.iter().filter(is_child).map(order));
         children.sort_unstable();
         let room = self.places.iter().find(|it| it.0 == path).map(|it| it.1);
+        let slots = room.map(|room| self.slots(&children, room));
         let mut placed = Vec::new();
-        for (place, (.., child)) in children.iter().enumerate() {
+        for slot in 0..room.unwrap_or(children.len()) {
+            let Some(place) = slots.as_ref().map_or(Some(slot), |it| it[slot]) else {
+                self.next_spot(depth);
+                self.leaves += 1;
+                continue;
+            };
             let used = if self.is_tall { self.rows } else { self.leaves };
-            let left = children.len() - place + unsorted;
+            let (child, left) = (children[place].2, children.len() - place + unsorted);
             let is_last = room.map_or(place >= 4 || used >= 7, |room| place + 1 == room);
             let is_count = depth == DEPTH || left > 1 && is_last;
-            let (path, name) = match is_count {
-                true => (String::new(), format!("+{left}")),
-                false => ((*child).to_owned(), short(split(child).1, depth)),
+            let (path, name) = if is_count {
+                (String::new(), format!("+{left}"))
+            } else {
+                (child.to_owned(), short(split(child).1, depth))
             };
-            placed.push(self.place(tree, path, name, depth));
-            if is_count {
+            placed.push(self.place(tree, path, name, depth, slot));
+            if is_count && room.is_none() {
                 break;
             }
         }
-        for _ in placed.len()..room.unwrap_or(0) {
-            self.next_spot(depth);
-            self.leaves += 1;
-        }
         placed
+    }
+
+    /// Which of the first children gets each of `room` slots: the one that had it, or a new one.
+    fn slots(&self, children: &[(Option<u64>, u64, &str)], room: usize) -> Vec<Option<usize>> {
+        let (mut slots, mut new) = (vec![None; room], Vec::new());
+        for (place, (.., path)) in children.iter().enumerate().take(room) {
+            let old = self.before.iter().find(|it| it.path == *path);
+            match old.and_then(|it| slots.get_mut(it.slot)) {
+                Some(slot) => *slot = Some(place),
+                None => new.push(place),
+            }
+        }
+        for (slot, place) in slots.iter_mut().filter(|it| it.is_none()).zip(new) {
+            *slot = Some(place);
+        }
+        slots
     }
 
     /// Takes the next row of the outline, or gives the place of the next leaf at this depth.
@@ -254,7 +278,14 @@ impl Walk<'_> {
         spot
     }
 
-    fn place(&mut self, tree: &Tree, path: String, name: String, depth: usize) -> usize {
+    fn place(
+        &mut self,
+        tree: &Tree,
+        path: String,
+        name: String,
+        depth: usize,
+        slot: usize,
+    ) -> usize {
         let index = self.boxes.len();
         let before = self.leaves;
         let mut middle = self.next_spot(depth);
@@ -263,6 +294,7 @@ impl Walk<'_> {
             name,
             middle,
             parent: Point::default(),
+            slot,
         });
         let below = match path.is_empty() {
             true => Vec::new(),
@@ -343,7 +375,7 @@ mod tests {
         }
         model.update(Travel::To(Span::from_ms(3_000)));
         for (aspect, jobs) in [(Aspect::Wide, 4), (Aspect::Tall, 1)] {
-            let layout = TreeLayout::new(model.newest_tree(), &[], &[], 3, aspect);
+            let layout = TreeLayout::new(model.newest_tree(), &[], &[], &[], 3, aspect);
             let names: Vec<&str> = layout.boxes.iter().map(|one| &*one.name).collect();
             assert_eq!(names[..7], ["/a", "b", "c", "d", "+1", "/q", "job-0"]);
             assert_eq!(names[6 + jobs..], [format!("+{}", 12 - jobs)]);

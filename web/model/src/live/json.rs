@@ -7,7 +7,6 @@ use crate::i18n::Words;
 /// A reply, or why there is none.
 pub type Reply<T> = Result<T, ApiError>;
 
-/// Why a request has failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApiError {
     /// The request needs an administrator's credentials.
@@ -26,7 +25,6 @@ impl ApiError {
     }
 }
 
-/// The body of a request.
 pub(crate) fn body(request: &impl Serialize) -> String {
     serde_json::to_string(request).unwrap_or_default()
 }

@@ -161,7 +161,6 @@ impl Reported {
         self.get(id)?.report.as_ref()
     }
 
-    /// The members that vote.
     pub fn voters(&self) -> Vec<NodeId> {
         let voters = self.members.iter().filter(|member| member.votes());
         voters.map(|member| member.id).collect()

@@ -4,7 +4,6 @@ use otterkeeper_sim::raft::message::Message as Raft;
 use otterkeeper_sim::sim::PacketBody;
 use otterkeeper_sim::wire::message::PeerMessage;
 
-/// All kinds.
 pub(crate) const KINDS: [&str; 24] = [
     "kind-pre-vote",
     "kind-pre-vote-reply",
@@ -32,7 +31,6 @@ pub(crate) const KINDS: [&str; 24] = [
     "kind-end",
 ];
 
-/// The kind of a message.
 pub(crate) fn kind_key(cargo: &PacketBody) -> &'static str {
     match cargo {
         PacketBody::Peer(message) => match &**message {

@@ -6,7 +6,6 @@ use otterkeeper_sim::wire::message::PeerMessage;
 
 use crate::layout::geometry::{Point, at};
 
-/// The shape of a message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Shape {
     /// The CSS classes beside `msg`.

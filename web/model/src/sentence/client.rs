@@ -8,81 +8,55 @@ use otterkeeper_sim::recipe::{RecipeEvent, barrier, counter, election, lock};
 use otterkeeper_sim::request::Response;
 use otterkeeper_sim::sim::{ClientEvent, ClientId};
 
-use super::{client_name, close_reason};
-use crate::command;
+use super::close_reason;
+use crate::command::{error_name, event_name, typed};
 use crate::i18n::{Word, Words};
 
 /// What happened at a client, as a sentence.
 pub fn client_sentence(words: &Words, client: ClientId, event: &ClientEvent) -> String {
-    let say = |key: &str, mut arguments: Vec<(&str, Word)>| {
-        arguments.push(("client", client_name(client).into()));
-        words.with(key, &arguments)
+    let say = |key: &str, arguments: &[(&str, Word)]| {
+        words.with(key, &[arguments, &args![client]].concat())
     };
     match event {
-        ClientEvent::Connecting { node } => say("client-connecting", vec![("node", node.0.into())]),
-        ClientEvent::Attached { node, session } => say(
-            "client-attached",
-            vec![("node", node.0.into()), ("session", session.0.into())],
-        ),
-        ClientEvent::Disconnected { reason } => say(
-            "client-disconnected",
-            vec![("why", close_reason(words, *reason).into())],
-        ),
-        ClientEvent::Expired { session } => {
-            say("client-expired", vec![("session", session.0.into())])
+        ClientEvent::Connecting { node } => say("client-connecting", &args![node]),
+        ClientEvent::Attached { node, session } => say("client-attached", &args![node, session]),
+        ClientEvent::Disconnected { reason } => {
+            let why = close_reason(words, *reason);
+            say("client-disconnected", &args![why])
         }
-        ClientEvent::Called { request, .. } => {
-            say("did-ask", vec![("what", command::typed(request).into())])
+        ClientEvent::Expired { session } => say("client-expired", &args![session]),
+        ClientEvent::Called { request, .. } => say("did-ask", &args![what = typed(request)]),
+        ClientEvent::CalledAgain { request, .. } => {
+            say("client-again", &args![what = typed(request)])
         }
-        ClientEvent::CalledAgain { request, .. } => say(
-            "client-again",
-            vec![("what", command::typed(request).into())],
-        ),
-        ClientEvent::Returned { reply, .. } => {
-            let zxid = ("zxid", reply.zxid.0.into());
-            match &reply.result {
-                Ok(Response::Created { path, .. }) => {
-                    say("client-created", vec![("path", path.as_str().into()), zxid])
-                }
-                Ok(_) => say("client-returned", vec![zxid]),
-                Err(error) => say(
-                    "client-failed",
-                    vec![("error", command::error_name(*error).into())],
-                ),
+        ClientEvent::Returned { reply, .. } => match &reply.result {
+            Ok(Response::Created { path, .. }) => {
+                say("client-created", &args![path, zxid = reply.zxid.0])
             }
+            Ok(_) => say("client-returned", &args![zxid = reply.zxid.0]),
+            Err(error) => say("client-failed", &args![error = error_name(*error)]),
+        },
+        ClientEvent::Unknown { .. } => say("client-unknown", &[]),
+        ClientEvent::Watch(watch) => {
+            let event = event_name(watch.kind);
+            say("client-watch", &args![event, path = &watch.path])
         }
-        ClientEvent::Unknown { .. } => say("client-unknown", Vec::new()),
-        ClientEvent::Watch(event) => say(
-            "client-watch",
-            vec![
-                ("event", command::event_name(event.kind).into()),
-                ("path", event.path.as_str().into()),
-            ],
-        ),
         ClientEvent::Recipe(event) => {
             let (path, key, number) = recipe_parts(event);
-            let token = number.to_string().into();
-            say(key, vec![("path", path.into()), ("token", token)])
+            say(key, &args![path, token = number.to_string()])
         }
         ClientEvent::Stored {
             path,
             value,
             token,
             refused,
-        } => {
-            let key = match refused {
-                None => "client-stored",
-                Some(_) => "client-store-refused",
-            };
-            let seen = refused.map_or(0, |seen| seen.0);
-            let arguments = vec![
-                ("path", path.as_str().into()),
-                ("value", value.as_str().into()),
-                ("token", token.0.into()),
-                ("seen", seen.into()),
-            ];
-            say(key, arguments)
-        }
+        } => match refused {
+            None => say("client-stored", &args![path, value, token = token.0]),
+            Some(seen) => {
+                let arguments = args![path, value, token = token.0, seen = seen.0];
+                say("client-store-refused", &arguments)
+            }
+        },
     }
 }
 

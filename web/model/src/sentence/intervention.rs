@@ -5,19 +5,17 @@ use otterkeeper_sim::recipe::RecipeCommand;
 use otterkeeper_sim::scenario::write::action_line;
 use otterkeeper_sim::sim::{ClientId, SimAction};
 
-use super::{client_name, percent};
+use super::percent;
 use crate::command;
 use crate::i18n::Words;
 
 /// What an intervention does, as a sentence.
 pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
-    let node = |key: &str, id: &NodeId| words.with(key, &[("node", id.0.into())]);
-    let link = |key: &str, from: &NodeId, to: &NodeId| {
-        words.with(key, &[("from", from.0.into()), ("to", to.0.into())])
-    };
-    let client = |key: &str, id: &ClientId| words.with(key, &[("client", client_name(*id).into())]);
-    let number = |key: &str, number: u64| words.with(key, &[("n", number.into())]);
-    let chance = |key: &str, per_mille| words.with(key, &[("percent", percent(per_mille).into())]);
+    let node = |key: &str, id: &NodeId| words.with(key, &args![node = id]);
+    let link = |key: &str, from: &NodeId, to: &NodeId| words.with(key, &args![from, to]);
+    let client = |key: &str, id: &ClientId| words.with(key, &args![client = id]);
+    let number = |key: &str, number: u64| words.with(key, &args![n = number]);
+    let chance = |key: &str, per_mille| words.with(key, &args![percent = percent(per_mille)]);
     let on = |ends: &Option<(NodeId, NodeId)>, said: String| match ends {
         Some((from, to)) => format!("{said} {}", link("did-on-link", from, to)),
         None => said,
@@ -35,20 +33,16 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
         SimAction::HealAll => words.get("did-heal-all"),
         SimAction::Clog { from, to } => link("did-clog", from, to),
         SimAction::Unclog { from, to } => link("did-unclog", from, to),
-        SimAction::ClockRate {
-            node: id,
-            per_mille,
-        } => {
-            let (node, rate) = (id.0.into(), percent(*per_mille).into());
-            words.with("did-clock-rate", &[("node", node), ("percent", rate)])
+        SimAction::ClockRate { node, per_mille } => {
+            let percent = percent(*per_mille);
+            words.with("did-clock-rate", &args![node, percent])
         }
-        SimAction::ClockJump { node: id, by } => words.with(
-            "did-clock-jump",
-            &[("node", id.0.into()), ("ms", by.as_ms().into())],
-        ),
+        SimAction::ClockJump { node, by } => {
+            words.with("did-clock-jump", &args![node, ms = by.as_ms()])
+        }
         SimAction::Loss { link, per_mille } => on(link, chance("did-loss", *per_mille)),
         SimAction::Delay { link, min, max } => {
-            let range = [("min", min.as_ms().into()), ("max", max.as_ms().into())];
+            let range = args![min = min.as_ms(), max = max.as_ms()];
             on(link, words.with("did-delay", &range))
         }
         SimAction::Duplicate { link, per_mille } => on(link, chance("did-duplicate", *per_mille)),
@@ -69,12 +63,9 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
         SimAction::CopyDisk(id) => node("did-copy-disk", id),
         SimAction::PutBackDisk(id) => node("did-put-back-disk", id),
         SimAction::CancelTransfer(id) => node("did-cancel-transfer", id),
-        SimAction::OpenClient { client: id, node } => words.with(
-            "did-open",
-            &[("client", client_name(*id).into()), ("node", node.0.into())],
-        ),
+        SimAction::OpenClient { client, node } => words.with("did-open", &args![client, node]),
         SimAction::OpenClientWith {
-            client: id,
+            client,
             servers,
             read_only,
             repeat,
@@ -88,35 +79,18 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
                 (false, true) => "did-open-repeat",
                 (false, false) => "did-open",
             };
-            let arguments = [
-                ("client", client_name(*id).into()),
-                ("node", servers.join(", ").into()),
-            ];
+            let arguments = args![client, node = servers.join(", ")];
             words.with(key, &arguments)
         }
         SimAction::Store {
-            client: id,
+            client,
             path,
             value,
             ..
-        } => words.with(
-            "did-store",
-            &[
-                ("client", client_name(*id).into()),
-                ("path", path.as_str().into()),
-                ("value", value.as_str().into()),
-            ],
-        ),
-        SimAction::Client {
-            client: id,
-            request,
-        } => words.with(
-            "did-ask",
-            &[
-                ("client", client_name(*id).into()),
-                ("what", command::typed(request).into()),
-            ],
-        ),
+        } => words.with("did-store", &args![client, path, value]),
+        SimAction::Client { client, request } => {
+            words.with("did-ask", &args![client, what = command::typed(request)])
+        }
         SimAction::CloseClient(id) => client("did-close", id),
         SimAction::KillClient(id) => client("did-kill-client", id),
         SimAction::DropClient(id) => client("did-drop-client", id),
@@ -125,24 +99,12 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
         SimAction::RaiseLevel(level) => number("did-raise-level", u64::from(*level)),
         SimAction::PauseClient(id) => client("did-pause-client", id),
         SimAction::ResumeClient(id) => client("did-resume-client", id),
-        SimAction::Recipe { client: id, wish } => words.with(
-            recipe_key(wish),
-            &[
-                ("client", client_name(*id).into()),
-                ("path", wish.path().into()),
-            ],
-        ),
+        SimAction::Recipe { client, wish } => {
+            words.with(recipe_key(wish), &args![client, path = wish.path()])
+        }
         SimAction::Loop {
-            client: id,
-            command,
-            ..
-        } => words.with(
-            "did-loop",
-            &[
-                ("client", client_name(*id).into()),
-                ("path", command.path().into()),
-            ],
-        ),
+            client, command, ..
+        } => words.with("did-loop", &args![client, path = command.path()]),
         SimAction::Workload { ops_per_second } => {
             number("did-workload", u64::from(*ops_per_second))
         }

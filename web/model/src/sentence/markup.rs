@@ -24,7 +24,7 @@ const MARKS: [(char, char, Piece); 3] = [
 
 /// A text in pieces, without its marks.
 pub fn pieces<'a>(words: &Words, text: &'a str) -> Vec<(Piece, &'a str)> {
-    let noun = words.with("end-node", &[("node", "".into())]);
+    let noun = words.with("end-node", &args![node = ""]);
     let mut found = Vec::new();
     let (mut plain, mut next) = (0, 0);
     for (at, _) in text.char_indices() {

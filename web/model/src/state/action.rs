@@ -49,7 +49,6 @@ pub enum Ui {
     },
     /// Opens the menu of a node, or closes it.
     Menu(Option<NodeId>),
-    /// Opens the menu of a client.
     ClientMenu(ClientId),
     /// Lists all promises, or only the broken ones.
     TogglePromises,
@@ -73,11 +72,9 @@ pub enum Ui {
     ToggleShortcuts,
     /// Turns the tool on or off that cuts links by a stroke.
     ToggleScissors,
-    /// Shows or hides heartbeats.
     ToggleHeartbeats,
     /// Shows or hides the small steps of the story.
     ToggleDetails,
-    /// Shows what an invariant promises.
     Explain(Property),
     CloseNotice,
     /// Sets the note that goes with the next link, or closes the one that came with this one.
@@ -86,12 +83,9 @@ pub enum Ui {
     Refresh,
 }
 
-/// The space-time diagram.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Lanes {
-    /// Opens or closes the diagram.
     Toggle,
-    /// Sets the height in pixels.
     Height(u32),
     /// Doubles the time that is shown so many times, or halves it.
     Zoom(i32),
@@ -230,7 +224,6 @@ pub enum Intervene {
     Script(String),
 }
 
-/// Clients and their command line.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Client {
     /// Writes this value, or else the next word: through the leader, or on each side of a partition.
@@ -252,7 +245,6 @@ pub enum Client {
     Restart(ClientId),
 }
 
-/// Lessons.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Learn {
     /// Lists the lessons, with those about planted bugs first or last. The lesson under way ends; its run stays.
@@ -281,7 +273,6 @@ pub enum Learn {
     StartOver,
 }
 
-/// Scenes and challenges.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Game {
     Scene(String),

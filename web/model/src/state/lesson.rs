@@ -25,12 +25,10 @@ use crate::screens::Screen;
 use crate::sentence::markup;
 use crate::view_state::Tab;
 
-/// The lesson under way.
 pub struct LessonProgress {
     pub lesson: Rc<Lesson>,
     /// The lesson's place in the list of all lessons.
     pub number: usize,
-    /// The screens of each step.
     screens: Vec<Vec<Screen>>,
     /// The step that is shown, and which of its screens.
     pub step: usize,
@@ -176,16 +174,12 @@ impl LessonProgress {
     }
 }
 
-/// The visitor's way through the lessons.
 #[derive(Default)]
 pub struct Course {
-    /// Whether lessons are shown.
     pub learning: bool,
     /// Whether the challenges with planted bugs come first in the list.
     pub rules_first: bool,
-    /// The lesson under way.
     pub lesson: Option<LessonProgress>,
-    /// The challenge under way.
     pub attempt: Option<Attempt>,
     /// What was done in this visit or an earlier one: the steps of each lesson as bits, and the
     /// fewest moves for each challenge.

@@ -11,7 +11,6 @@ const WRITER: ClientId = ClientId(26);
 /// How many interventions that takes.
 pub(super) const OPENING: usize = 3;
 
-/// Where the run comes from.
 pub struct Origin {
     /// Whether this is the run that every visit begins with.
     pub is_first_run: bool,

@@ -16,7 +16,6 @@ const SPEED: i32 = -4;
 /// The factor between one pace and the next.
 const PACE_FACTOR: f64 = 3.0;
 
-/// Whether and how fast time passes.
 pub struct Playback {
     pub playing: bool,
     /// Whether a new run waits for the visitor, who prefers reduced motion.
@@ -31,6 +30,9 @@ pub struct Playback {
     told: Option<(Ballot, usize)>,
     /// The rate at which that stage lasts as long as its sentence takes to read.
     readable: Option<f64>,
+    /// A scene's headline and the line below it, each with the wall time that it still needs to be
+    /// read, in microseconds.
+    pub(super) shown: [(String, f64); 2],
     /// For how long nothing has happened, in microseconds of wall time.
     calm_us: f64,
     /// The part of a microsecond that the last frame left over, in virtual time.
@@ -52,6 +54,7 @@ impl Default for Playback {
             is_fixed: false,
             told: None,
             readable: None,
+            shown: Default::default(),
             calm_us: 0.0,
             rest: 0.0,
             until: Until::Leader,
@@ -91,8 +94,14 @@ impl Playback {
     }
 
     /// Forgets what belongs to the old run.
-    pub(super) const fn reset(&mut self) {
+    pub(super) fn reset(&mut self) {
         (self.stops_at_two_leaders, self.is_held, self.rest) = (false, false, 0.0);
         (self.told, self.readable) = (None, None);
+        self.release_headline();
+    }
+
+    /// Lets the headline follow at once, as it must when the visitor acts.
+    pub(super) fn release_headline(&mut self) {
+        self.shown.iter_mut().for_each(|it| it.1 = 0.0);
     }
 }

@@ -15,6 +15,21 @@ impl Model {
         model.begin();
         model
     }
+
+    pub(crate) fn at_ms(ms: u64) -> Self {
+        let mut model = Self::new(NODES, SEED, Lang::En);
+        model.seek(Span::from_ms(ms));
+        model
+    }
+
+    /// Skips virtual time.
+    pub(crate) fn pass(&mut self, ms: u64) {
+        assert!(self.seek(self.run.now() + Span::from_ms(ms)));
+    }
+
+    pub(crate) fn type_in(&mut self, command: &str) {
+        self.update(Client::Command(command.into()));
+    }
 }
 
 fn led() -> Model {
@@ -96,9 +111,9 @@ fn acting_in_the_past_keeps_the_old_branch() {
 #[test]
 fn a_shared_run_is_reproduced_with_its_hash() {
     let mut model = led();
-    model.update(Client::Command("create /app 1".to_owned()));
+    model.type_in("create /app 1");
     model.seek(Span::from_ms(1_500));
-    model.update(Client::Command("get -w /app".to_owned()));
+    model.type_in("get -w /app");
     model.seek(Span::from_ms(2_500));
     let shared = model.shared_run();
     let other = opened(&shared.fragment());
@@ -132,7 +147,7 @@ fn opened(link: &str) -> Model {
 fn a_shared_run_shows_what_was_shown() {
     let mut model = led();
     model.update(Client::At(NodeId(4)));
-    model.update(Client::Command("create /app 1".to_owned()));
+    model.type_in("create /app 1");
     model.seek(Span::from_ms(1_500));
     while model.sim().packets().next().is_none() {
         model.update(Travel::StepForward);
@@ -204,8 +219,7 @@ fn an_old_read_is_allowed_and_its_age_known_at_every_moment() {
     let ask = |model: &mut Model, node, text: &str, ms| {
         model.update(Client::At(node));
         model.update(Client::Command(text.to_owned()));
-        let at = model.run.now() + Span::from_ms(ms);
-        assert!(model.seek(at));
+        model.pass(ms);
     };
     ask(&mut model, leader, "create /x 1", 1_000);
     ask(&mut model, lonely, "stat /x", 1_000);
@@ -251,26 +265,19 @@ fn a_marked_moment_is_found_again_from_another_branch() {
 fn a_client_that_asks_again_is_told_the_end_and_the_change_is_made_once() {
     let mut model = led();
     let leader = model.leader().expect("elected");
-    let pass = |model: &mut Model, ms| {
-        let at = model.run.now() + Span::from_ms(ms);
-        assert!(model.seek(at));
-    };
-    let command = |model: &mut Model, text: &str| {
-        model.update(Client::Command(text.to_owned()));
-    };
     model.update(Client::At(leader));
-    command(&mut model, "create /plain 1");
+    model.type_in("create /plain 1");
     model.update(Client::ToggleRepeat);
-    command(&mut model, "create /again 1");
-    pass(&mut model, 1_000);
+    model.type_in("create /again 1");
+    model.pass(1_000);
     model.update(Ui::Select(Some(Selection::Node(leader))));
     model.update(Intervene::IsolateOrRejoin);
     // The selected client gets the commands.
-    command(&mut model, "create -s /again/once- 1");
+    model.type_in("create -s /again/once- 1");
     model.update(Client::Select(ClientId(1)));
     assert!(!model.console.repeat, "that one does not ask again");
-    command(&mut model, "create -s /plain/once- 1");
-    pass(&mut model, 8_000);
+    model.type_in("create -s /plain/once- 1");
+    model.pass(8_000);
     let end = |model: &Model, client| {
         let last = model.sim().history(ClientId(client)).last();
         last.and_then(|call| call.end.clone())
@@ -284,7 +291,7 @@ fn a_client_that_asks_again_is_told_the_end_and_the_change_is_made_once() {
     };
     assert!(model.run.journal().iter().any(|event| again(&event)));
     model.update(Intervene::HealAll);
-    pass(&mut model, 2_000);
+    model.pass(2_000);
     for id in model.sim().nodes() {
         let view = model.sim().node(id).expect("up");
         let tree = view.machine().tree();
@@ -301,7 +308,7 @@ fn a_client_that_asks_again_is_told_the_end_and_the_change_is_made_once() {
 #[test]
 fn what_a_client_tells_again_and_again_is_one_line() {
     let mut model = led();
-    model.update(Client::Command("create /app 1".to_owned()));
+    model.type_in("create /app 1");
     for id in 2..=5 {
         model.update(Client::Command(format!("kill {id}")));
     }
@@ -343,8 +350,7 @@ fn what_scripts_say_can_be_typed() {
     assert_eq!(model.console.client, None, "nobody was spoken to");
     // The selected client carries out what only clients do, and opens a session for it.
     assert_eq!(command(&mut model, "lock /lock"), 2);
-    let at = model.run.now() + Span::from_ms(2_000);
-    assert!(model.seek(at));
+    model.pass(2_000);
     let holds = model.sim().tokens(ClientId(1)).count();
     assert_eq!(holds, 1, "it has the lock");
     for nonsense in [
@@ -400,9 +406,9 @@ fn a_znode_is_deleted_with_all_below_it() {
         model.update(Client::Command(format!("create {path} 1")));
     }
     model.seek(Span::from_ms(2_500));
-    model.update(Client::Command("deleteall /a".to_owned()));
+    model.type_in("deleteall /a");
     // The root cannot be deleted.
-    model.update(Client::Command("deleteall /".to_owned()));
+    model.type_in("deleteall /");
     model.seek(Span::from_ms(3_500));
     let view = model.sim().node(model.console.at).expect("it is up");
     let tree = view.machine().tree();
@@ -454,6 +460,18 @@ fn the_first_screen_opens_on_a_leader_and_a_value_that_no_undo_takes_back() {
     model.update(Intervene::KillLeader);
     let reader = opened(&model.shared_run().fragment());
     assert_eq!((reader.digest(), reader.planted()), (model.digest(), None));
+}
+
+#[test]
+fn only_all_panels_name_a_pre_candidate() {
+    let mut model = Model::new(7, SEED, Lang::En);
+    for is_named in [false, true] {
+        let roles = Vec::from_iter(model.sim().nodes().map(|id| model.role_key(id)));
+        assert_eq!(roles.contains(&"role-pre-candidate"), is_named);
+        let has_label = model.parcels().iter().any(|it| !it.text.is_empty());
+        assert_eq!(has_label, is_named);
+        model.update(Ui::ToggleMore);
+    }
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn victim(model: &Model) -> Result<String, &'static str> {
     Ok(
         match model.shown_dev().and_then(|dev| dev.node(leader)?.pid) {
             Some(pid) => format!("kill -9 {pid}"),
-            None => model.words.with("end-node", &[("node", leader.0.into())]),
+            None => model.words.with("end-node", &args![node = leader]),
         },
     )
 }
@@ -108,10 +108,9 @@ fn sides(model: &Model) -> Result<String, &'static str> {
     match (model.islands().len(), all) {
         (2.., _) => Err("dock-is-split"),
         (_, ..2) => Err("dock-too-few"),
-        _ => Ok(model.words.with(
-            "dock-sides",
-            &[("many", (all - few).into()), ("few", few.into())],
-        )),
+        _ => Ok(model
+            .words
+            .with("dock-sides", &args![many = all - few, few])),
     }
 }
 
@@ -124,7 +123,7 @@ fn repair(model: &Model) -> Result<String, &'static str> {
         [SimAction::Resume(id)] => ("dock-wake", id.0),
         _ => ("dock-revive", 0),
     };
-    Ok(model.words.with(key, &[("node", node.into())]))
+    Ok(model.words.with(key, &args![node]))
 }
 
 /// The button, with a field for a value of the visitor's own.

@@ -35,8 +35,7 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
     } else {
         address::CLUSTER
     };
-    // A recording is neither.
-    let is_simulated = !is_real && model.recorded.is_none();
+    let is_simulated = model.is_simulated();
     let real = if model.live.is_some() {
         Some(
             html! { <a href={home} data-testid="live-cluster" aria-current={is_real.then_some("true")}><i class="led"></i>{ words.get("header-real") }</a> },
@@ -144,27 +143,21 @@ fn of_simulation(props: &PanelProps, model: &Model) -> Html {
 pub(crate) fn run_controls(props: &PanelProps, nodes: u8, seed: u64) -> Html {
     let model = props.handle.read();
     let words = &model.words;
-    let changed = {
-        let handle = props.handle.clone();
-        Callback::from(move |text: String| {
-            if let Ok(seed) = text.trim().parse() {
-                handle.act(Timeline::New { nodes, seed });
-            }
-        })
-    };
-    let fresh = {
-        let handle = props.handle.clone();
-        Callback::from(move |_: MouseEvent| {
-            let seed = (js_sys::Math::random() * 1_000_000.0) as u64;
+    let changed = props.handle.listener(move |handle, text: String| {
+        if let Ok(seed) = text.trim().parse() {
             handle.act(Timeline::New { nodes, seed });
-        })
-    };
+        }
+    });
+    let fresh = props.handle.listener(move |handle, _: MouseEvent| {
+        let seed = (js_sys::Math::random() * 1_000_000.0) as u64;
+        handle.act(Timeline::New { nodes, seed });
+    });
     let sized = |nodes: u8| props.handle.on(Timeline::New { nodes, seed });
     html! {
         <div class="run-controls">
             <div class="seg" role="group">
                 <button class="btn" disabled={nodes <= 3} aria-label={words.get("nodes-fewer")} title={words.get("nodes-fewer")} data-testid="nodes-fewer" onclick={sized(nodes.saturating_sub(1))}>{ icon(icon::MINUS) }</button>
-                <output>{ words.with("nodes", &[("n", u64::from(nodes).into())]) }</output>
+                <output>{ words.with("nodes", &args![n = u64::from(nodes)]) }</output>
                 <button class="btn" disabled={nodes >= 9} aria-label={words.get("nodes-more")} title={words.get("nodes-more")} data-testid="nodes-more" onclick={sized(nodes + 1)}>{ icon(icon::PLUS) }</button>
             </div>
             <label class="field"><span>{ words.get("seed") }</span><Field name="seed" alone=false inputmode="numeric" value={seed.to_string()} enter={changed} /></label>

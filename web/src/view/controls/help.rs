@@ -15,7 +15,7 @@ pub(crate) fn Help(props: &PanelProps) -> Html {
     }
     let words = &model.words;
     let shapes = [
-        ("msg beat", shape::DOT, words.get("legend-heartbeat")),
+        ("msg beat", shape::DOT, words.get("kind-heartbeat")),
         ("msg append", shape::SQUARE, words.get("legend-append")),
         ("msg append reply", shape::SQUARE, words.get("legend-reply")),
         ("msg vote", shape::TRIANGLE, words.get("kind-vote")),
@@ -27,7 +27,6 @@ pub(crate) fn Help(props: &PanelProps) -> Html {
     let shapes = shapes.into_iter().map(|(class, d, name)| {
         html! { <span key={name.clone()}><svg viewBox="-12 -12 24 24" aria-hidden="true"><g {class}><path {d} /></g></svg>{ name }</span> }
     });
-    let shapes: Vec<Html> = shapes.collect();
     let keys: [(&[&str], String); 27] = [
         (&["Space"], words.get("key-space")),
         (&["PgDn", "PgUp"], words.get("key-page")),
@@ -64,7 +63,6 @@ pub(crate) fn Help(props: &PanelProps) -> Html {
         let caps = keys.iter().map(|key| html! { <kbd key={*key}>{ *key }</kbd> });
         html! { <div key={does.clone()}><span class="k">{ for caps }</span><span>{ does }</span></div> }
     });
-    let keys: Vec<Html> = keys.collect();
     html! {
         <>
             <button class="scrim" tabindex="-1" aria-hidden="true" onclick={props.handle.on(Ui::Help(false))}></button>
@@ -72,12 +70,12 @@ pub(crate) fn Help(props: &PanelProps) -> Html {
                 <h2>{ words.get("help-shapes") }<span class="grow"></span>
                     <button class="btn icon quiet" id="help-close" aria-label={words.get("close")} onclick={props.handle.on(Ui::Help(false))}>{ icon(icon::CROSS) }</button>
                 </h2>
-                <div class="shapes">{ shapes }</div>
+                <div class="shapes">{ for shapes }</div>
                 <p>{ words.get("help-nodes") }</p>
                 <h2>{ words.get("help-keys") }<span class="grow"></span>
                     <label class="check"><input type="checkbox" data-testid="keys-on" checked={!model.ui.shortcuts_off} onchange={props.handle.on(Ui::ToggleShortcuts)} />{ words.get("help-keys-on") }</label>
                 </h2>
-                <div class="keys">{ keys }</div>
+                <div class="keys">{ for keys }</div>
             </dialog>
         </>
     }

@@ -12,7 +12,6 @@ use crate::model_handle::PanelProps;
 use crate::view::controls::dock::undo;
 use crate::view::widgets::icon::{self, icon};
 
-/// The width of the time line.
 const WIDTH: f64 = 996.0;
 /// The limit of marks.
 const MARKS: usize = 300;
@@ -86,29 +85,25 @@ fn pace(props: &PanelProps, model: &Model, id: &'static str) -> Html {
     html! { <select class="speed" data-testid={id} aria-label={words.get("speed")} title={words.get("speed")} {onchange}>{ for paces }</select> }
 }
 
-/// The slider for time.
 fn track(props: &PanelProps, model: &Model) -> Html {
     let now = model.run.now().0;
     let end = model.run.current().end.0.max(now).max(1);
-    let seek = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: PointerEvent| {
-            // The current target of the event is the root of the page, because Yew listens there.
-            let Some(track) = element("track") else {
-                return;
-            };
-            if event.type_() == "pointerdown" {
-                let _ = track.set_pointer_capture(event.pointer_id());
-            } else if event.buttons() == 0 {
-                return;
-            }
-            let area = track.get_bounding_client_rect();
-            let part = ((f64::from(event.client_x()) - area.left()) / area.width().max(1.0))
-                .clamp(0.0, 1.0);
-            let end = handle.read().run.current().end.0;
-            handle.act(Travel::Scrub(Span((end as f64 * part) as u64)));
-        })
-    };
+    let seek = props.handle.listener(move |handle, event: PointerEvent| {
+        // The current target of the event is the root of the page, because Yew listens there.
+        let Some(track) = element("track") else {
+            return;
+        };
+        if event.type_() == "pointerdown" {
+            let _ = track.set_pointer_capture(event.pointer_id());
+        } else if event.buttons() == 0 {
+            return;
+        }
+        let area = track.get_bounding_client_rect();
+        let part =
+            ((f64::from(event.client_x()) - area.left()) / area.width().max(1.0)).clamp(0.0, 1.0);
+        let end = handle.read().run.current().end.0;
+        handle.act(Travel::Scrub(Span((end as f64 * part) as u64)));
+    });
     let handle = props.handle.clone();
     let onkeydown = move |event: KeyboardEvent| {
         let now = handle.read().run.now().0;

@@ -1,6 +1,6 @@
 //! The writes of the demo clients on real nodes. They write only once the visitor has asked for it.
 
-use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::state::{Chronicle, Client, Deed, Demo};
 use yew::prelude::*;
 
@@ -45,7 +45,7 @@ fn count(words: &Words, demo: &Demo) -> String {
         "demo-confirmed"
     };
     let lost = demo.lost.unwrap_or_default();
-    words.with(key, &[("n", demo.confirmed.into()), ("lost", lost.into())])
+    words.with(key, &args![n = demo.confirmed, lost])
 }
 
 /// Marks the last fault, while it lies within the chart. Its pause is known once the writes have been read back.
@@ -54,13 +54,11 @@ fn fault(words: &Words, demo: &Demo, chronicle: &Chronicle, now: u64) -> Option<
     let span = demo.rate.len() as u64 * BAR_MS;
     let percent = (span.checked_sub(now.saturating_sub(at))? * 100).checked_div(span)?;
     let what = match deed {
-        Deed::Killed(id) => words.with("demo-killed", &[("node", id.0.into())]),
-        Deed::Froze(id) => words.with("demo-froze", &[("node", id.0.into())]),
+        Deed::Killed(id) => words.with("demo-killed", &args![node = id]),
+        Deed::Froze(id) => words.with("demo-froze", &args![node = id]),
         Deed::Cut | Deed::Healed => words.get("demo-cut"),
     };
-    let gap = demo
-        .gap_ms
-        .map(|ms| words.with("demo-gap", &[("ms", ms.into())]));
+    let gap = demo.gap_ms.map(|ms| words.with("demo-gap", &args![ms]));
     Some(html! {
         <p class="fault" style={format!("--at:{percent}%")}><span data-testid="demo-fault">{ what }{ " " }{ for gap }</span></p>
     })
@@ -74,10 +72,10 @@ fn bars(words: &Words, demo: &Demo, chronicle: &Chronicle) -> Html {
         let end = now.saturating_sub((demo.rate.len() - 1 - place) as u64 * BAR_MS);
         let election = chronicle.elections.iter().rfind(|it| it.at <= end);
         let class = election.map(|it| term_class(it.term.0));
-        let title = words.with("demo-rate", &[("n", Word::Number(count * 2))]);
+        let title = words.with("demo-rate", &args![n = count * 2]);
         html! { <i {class} {title} style={format!("height:{}%", count * 100 / most)}></i> }
     });
-    let ago = |seconds: usize| words.with("elections-ago", &[("s", (seconds as u64).into())]);
+    let ago = |seconds: usize| words.with("elections-ago", &args![s = seconds as u64]);
     let span = demo.rate.len() / 2;
     html! {
         <div class="plot-of-writes" role="img" aria-label={words.get("demo")}>

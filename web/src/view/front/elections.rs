@@ -15,7 +15,7 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let (words, is_real) = (&model.words, model.shown_dev().is_some());
     let elections = model.chronicle().elections;
-    let term = |term: u64| words.with("elections-term", &[("term", term.into())]);
+    let term = |term: u64| words.with("elections-term", &args![term]);
     let lines = elections.iter().enumerate().rev().take(SHOWN).map(|(place, election)| {
         // The page came to real nodes after their first election.
         let is_seen = !is_real || 0 < place;
@@ -26,7 +26,7 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
         html! {
             <li key={place} class={term_class(election.term.0)}>
                 <b class="term">{ term(election.term.0) }</b><span>{ said(words, election) }</span>
-                { for is_seen.then(|| html! { <time>{ words.with(when.0, &[("s", when.1.into())]) }</time> }) }
+                { for is_seen.then(|| html! { <time>{ words.with(when.0, &args![s = when.1]) }</time> }) }
             </li>
         }
     });
@@ -45,8 +45,5 @@ fn said(words: &Words, election: &Election) -> String {
         Some((Deed::Cut, _)) => ("elections-cut", 0),
         Some((Deed::Healed, _)) | None => ("elections-won", 0),
     };
-    words.with(
-        key,
-        &[("node", election.winner.0.into()), ("old", old.into())],
-    )
+    words.with(key, &args![node = election.winner, old])
 }

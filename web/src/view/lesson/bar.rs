@@ -17,7 +17,7 @@ const RECIPES: &str = "https://zookeeper.apache.org/doc/current/recipes.html";
 
 pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
-    let number = [("n", (progress.number as u64).into())];
+    let number = args![n = progress.number as u64];
     let phase = progress.phase();
     let text = match phase {
         Phase::Lost => {
@@ -87,10 +87,7 @@ fn colour_of(model: &Model, term: &str) -> Option<String> {
 fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let all = progress.done.len();
     let label = |step: usize| {
-        let place = [
-            ("n", (step as u64 + 1).into()),
-            ("all", (all as u64).into()),
-        ];
+        let place = args![n = step as u64 + 1, all = all as u64];
         model.words.with("lesson-step", &place)
     };
     let pips = (0..all).map(|step| {
@@ -192,7 +189,6 @@ fn guess(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     html! { <div class="guess" role="group" aria-label={question.clone()}><span>{ question }</span>{ for nodes }</div> }
 }
 
-/// What became of the guess.
 fn guessed(model: &Model, progress: &LessonProgress) -> Html {
     let (Some(guess), Phase::Done) = (progress.guess, progress.phase()) else {
         return html! {};
@@ -202,5 +198,5 @@ fn guessed(model: &Model, progress: &LessonProgress) -> Html {
         true => "lesson-guess-right",
         false => "lesson-guess-wrong",
     };
-    html! { <b data-testid="guessed">{ model.words.with(key, &[("guess", guess.0.into())]) }{ " " }</b> }
+    html! { <b data-testid="guessed">{ model.words.with(key, &args![guess = guess.0]) }{ " " }</b> }
 }

@@ -46,7 +46,7 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
     });
     let challenge = |(number, board): (usize, &Board)| {
         let best = model.course.finished.get(&board.score_key());
-        let record = best.map(|best| words.with("challenge-best", &[("n", (*best).into())]));
+        let record = best.map(|best| words.with("challenge-best", &args![n = *best]));
         let start = handle.on(Game::Challenge(board.name().into()));
         tile(
             model,
@@ -80,7 +80,7 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
             <div class="welcome">
                 <h2>{ words.get("lesson-choose") }</h2>
                 <p>{ words.get("learn-problem") }</p>
-                <p>{ words.with("learn-progress", &[("n", finished.into()), ("all", (taught.len() as u64).into())]) }{ " " }<a href="#/teach" data-testid="teach">{ words.get("teach") }</a>{ " \u{b7} " }{ super::sheets::server_link(model) }</p>
+                <p>{ words.with("learn-progress", &args![n = finished, all = taught.len() as u64]) }{ " " }<a href="#/teach" data-testid="teach">{ words.get("teach") }</a>{ " \u{b7} " }{ super::sheets::server_link(model) }</p>
             </div>
             { for shelves }
         </main>

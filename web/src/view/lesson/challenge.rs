@@ -12,7 +12,7 @@ use crate::view::widgets::icon::{self, icon};
 pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Html {
     let (words, board, choices) = (&model.words, attempt.board, model.choices());
     let count = attempt.moves.len() as u64;
-    let score = |key| words.with(key, &[("n", count.into()), ("par", board.par().into())]);
+    let score = |key| words.with(key, &args![n = count, par = board.par()]);
     let (state, part) = match attempt.deadline() {
         _ if attempt.is_solved() => ("solved", "why"),
         turn => (
@@ -26,7 +26,7 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
             .iter()
             .filter_map(|id| choices.iter().find(|it| it.id == *id));
         let moves = Vec::from_iter(made.map(|it| name(model, it))).join(", ");
-        Some(words.with("challenge-shown", &[("moves", moves.into())]))
+        Some(words.with("challenge-shown", &args![moves]))
     } else if attempt.is_solved() {
         Some(score(if count < board.par() {
             "challenge-beaten"

@@ -167,9 +167,9 @@ fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
         let address = format!("#/learn/{}/{}", lesson.name, place + 1);
         (!tasks.is_empty()).then(|| html! { <li value={(place + 1).to_string()}><a href={address}>{ tasks.join("; ") }</a>{ " " }<code>{ lines.join("; ") }</code></li> })
     });
-    let about = [
-        ("minutes", (minutes as u64).into()),
-        ("paper", paper.map_or("", |(_, paper)| paper).into()),
+    let about = args![
+        minutes = minutes as u64,
+        paper = paper.map_or("", |(_, paper)| paper)
     ];
     html! {
         <section><h2>{ words.get(&key) }</h2><p>{ words.get(&format!("{key}-goal")) }{ " " }{ words.with("teach-about", &about) }</p><ol>{ for solutions }</ol>

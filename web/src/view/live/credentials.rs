@@ -9,11 +9,10 @@ use crate::model_handle::ModelHandle;
 
 /// `beside` stands next to its button.
 pub(super) fn credentials(handle: &ModelHandle, words: &Words, beside: Html) -> Html {
-    let held = handle.clone();
-    let onsubmit = Callback::from(move |event: SubmitEvent| {
+    let onsubmit = handle.listener(move |held, event: SubmitEvent| {
         event.prevent_default();
         let [user, password, token] = FIELDS.map(|(key, _)| dom::value(key));
-        live::unlock(&held, &user, &password, token.trim());
+        live::unlock(held, &user, &password, token.trim());
     });
     let fields = FIELDS.map(|(key, kind)| {
         html! { <label>{ words.get(key) }<input id={key} data-testid={key} type={kind} autocomplete="off" autocapitalize="off" /></label> }

@@ -38,10 +38,7 @@ pub(super) fn side(model: &Model, live: &Live) -> Html {
         return html! { <p class="empty">{ words.get("live-begins") }</p> };
     }
     let missing = live.figures.missing().map(|(id, why)| {
-        let text = words.with(
-            "figure-missing",
-            &[("node", id.into()), ("why", why.text(words).into())],
-        );
+        let text = words.with("figure-missing", &args![node = id, why = why.text(words)]);
         html! { <p class="quote bad">{ text }</p> }
     });
     let plots = FIGURES.map(|(key, figure)| html! { <Plot {key} id={key} title={words.get(key)} is_bytes={key == "figure-memory"} chart={live.figures.chart(figure)} /> });

@@ -42,7 +42,6 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let heads = COLUMNS
         .iter()
         .map(|key| html! { <th key={*key} scope="col">{ words.get(key) }</th> });
-    let heads: Vec<Html> = heads.collect();
     let rows = live.cluster.members.iter().map(|member| {
         let id = member.id;
         let (class, role) = match &member.report {
@@ -55,20 +54,18 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
         };
         let cells = cells.into_iter().enumerate();
         let cells = cells.map(|(key, text)| html! { <td {key} class="num">{ text }</td> });
-        let cells: Vec<Html> = cells.collect();
         let chosen = model.focus.target() == Some(id);
         let select = props.handle.on(Ui::Select(Some(Selection::Node(id))));
         html! {
             <tr key={id.0} class={classes!(class, chosen.then_some("sel"))} data-testid={format!("live-member-{id}")}>
-                <th scope="row"><button class="rowname" onclick={select}><b>{ id.0 }</b>{ role }</button></th>{ cells }
+                <th scope="row"><button class="rowname" onclick={select}><b>{ id.0 }</b>{ role }</button></th>{ for cells }
             </tr>
         }
     });
-    let rows: Vec<Html> = rows.collect();
     html! {
         <table class="live-table">
-            <thead><tr><th scope="col">{ words.get("live-members") }</th>{ heads }</tr></thead>
-            <tbody>{ rows }</tbody>
+            <thead><tr><th scope="col">{ words.get("live-members") }</th>{ for heads }</tr></thead>
+            <tbody>{ for rows }</tbody>
         </table>
     }
 }
@@ -145,9 +142,9 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
     let words = &model.words;
     let id = member.id;
     let close = html! { <button class="btn icon quiet" aria-label={words.get("close")} onclick={props.handle.on(Ui::Select(None))}>{ "\u{d7}" }</button> };
-    let title = words.with("end-node", &[("node", id.0.into())]);
+    let title = words.with("end-node", &args![node = id]);
     let Some(report) = &member.report else {
-        let age = words.with("live-silent-for", &[("s", (member.age_ms / 1_000).into())]);
+        let age = words.with("live-silent-for", &args![s = member.age_ms / 1_000]);
         return html! { <><div class="title">{ title }<small>{ words.get("live-silent") }</small>{ close }</div><p class="quote bad">{ age }{ " " }{ member.why.clone() }</p></> };
     };
     let (view, service) = (&report.view, &report.service);
@@ -157,7 +154,7 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
             "fact-voted",
             view.voted_for.map_or_else(String::new, |id| id.to_string()),
         ),
-        ("live-last", view.last.index.to_string()),
+        ("value-last", view.last.index.to_string()),
         (
             "value-lag",
             value(model, id, "value-lag").unwrap_or_default(),
@@ -167,14 +164,14 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
             view.snapshot
                 .map_or_else(String::new, |last| last.to_string()),
         ),
-        ("live-log", bytes(view.log_bytes)),
+        ("fact-bytes", bytes(view.log_bytes)),
         (
-            "live-znodes",
+            "header-znodes",
             format!("{}, {}", service.znodes, bytes(report.data_bytes)),
         ),
         ("live-sessions", service.sessions.to_string()),
         ("znodes-watches", service.watches.to_string()),
-        ("live-digest", format!("{:016x}", service.digest)),
+        ("fact-digest", format!("{:016x}", service.digest)),
     ];
     if let Some([reads, writes, syncs]) = report.rates {
         facts.push(("live-rates", format!("{reads} / {writes} / {syncs}")));
@@ -183,7 +180,6 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
     let facts = facts.into_iter().map(
         |(key, value)| html! { <div {key}><dt>{ words.get(key) }</dt><dd>{ value }</dd></div> },
     );
-    let facts: Vec<Html> = facts.collect();
     let warnings = [
         (view.halted, "role-halted"),
         (report.disk_nearly_full, "live-disk-full"),
@@ -198,7 +194,7 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
         .map(|it| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, it) }</p> });
     let warnings: Vec<Html> = warnings.chain(waits).collect();
     html! {
-        <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ role(words, member, report) }</small>{ close }</div>{ warnings }<dl class="facts">{ facts }</dl>{ links(words, report) }</>
+        <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ role(words, member, report) }</small>{ close }</div>{ warnings }<dl class="facts">{ for facts }</dl>{ links(words, report) }</>
     }
 }
 
@@ -216,11 +212,10 @@ fn links(words: &Words, report: &Report) -> Html {
         };
         html! { <tr key={link.to.0}><td>{ link.to.0 }</td><td>{ trip }</td><td>{ format!("\u{2191}{sent} \u{2193}{received}") }</td></tr> }
     });
-    let rows: Vec<Html> = rows.collect();
     html! {
         <table class="grid" data-testid="live-links">
             <thead><tr><th scope="col">{ words.get("live-link") }</th><th scope="col">{ words.get("live-round-trip") }</th><th scope="col">{ words.get("live-traffic") }</th></tr></thead>
-            <tbody>{ rows }</tbody>
+            <tbody>{ for rows }</tbody>
         </table>
     }
 }
@@ -237,7 +232,7 @@ fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Me
         })
     };
     if let Some(planned) = &live.planned {
-        let will = words.with(planned.key(), &[("node", planned.member().into())]);
+        let will = words.with(planned.key(), &args![node = planned.member()]);
         return html! {
             <div role="group" aria-label={words.get("live-operate")}>
                 <p class="quote" role="status" data-testid="live-will">{ will }</p>
@@ -257,8 +252,7 @@ fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Me
             </>
         }
     });
-    let held = handle.clone();
-    let add = Callback::from(move |event: SubmitEvent| {
+    let add = handle.listener(move |held, event: SubmitEvent| {
         event.prevent_default();
         let [id, address] = ["live-new-id", "live-new-address"].map(dom::value);
         let learner = !dom::is_checked("live-new-voter");
@@ -269,7 +263,7 @@ fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Me
                 address,
                 learner,
             };
-            live::change(&held, |live| live.planned = Some(add));
+            live::change(held, |live| live.planned = Some(add));
         }
     });
     html! {

@@ -22,14 +22,13 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             "znodes-watches",
         ],
     };
-    let handle = props.handle.clone();
-    let filter = Callback::from(move |text: String| {
-        live::change(&handle, |live| {
+    let filter = props.handle.listener(move |handle, text: String| {
+        live::change(handle, |live| {
             live.filter = text.trim().to_owned();
             // The old pages must not be continued under the new filter.
             live.told.clear();
         });
-        live::look(&handle);
+        live::look(handle);
     });
     let heads = columns.map(|key| html! { <th {key} scope="col">{ words.get(key) }</th> });
     let rows = live.told.iter().flatten().flat_map(|page| &page.rows);
@@ -62,7 +61,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     html! {
         <>
             <span class="field find"><Field name="live-filter" kind="search" label={words.get(key)} value={live.filter.clone()} enter={filter} /></span>
-            { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &[("members", missing.join(", ").into())]) }</p> } } }
+            { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &args![members = missing.join(", ")]) }</p> } } }
             { refused.map(|why| html! { <p class="quote bad">{ why.text(words) }</p> }).unwrap_or_default() }
             { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
             <div class="session-ending">{ for (!watches).then(|| ending(props, model, live)) }</div>
@@ -78,7 +77,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
 fn end_button(props: &PanelProps, model: &Model, session: &str) -> Html {
     let label = model
         .words
-        .with("live-end-named", &[("session", session.to_owned().into())]);
+        .with("live-end-named", &args![session = session.to_owned()]);
     let (handle, operation) = (
         props.handle.clone(),
         Operation::EndSession(session.to_owned()),
@@ -99,7 +98,7 @@ fn ending(props: &PanelProps, model: &Model, live: &Live) -> Html {
             });
             html! {
                 <div key={format!("{id}-{}", live.is_unlocked)}><Question>
-                    <p class="quote" role="status" data-testid="live-will">{ words.with(planned.key(), &[("session", id.clone().into())]) }</p>
+                    <p class="quote" role="status" data-testid="live-will">{ words.with(planned.key(), &args![session = id.clone()]) }</p>
                     if live.is_unlocked {
                         <div class="row">{ button(handle, "live-yes", "danger", live::operate) }{ cancel }</div>
                     } else {

@@ -48,14 +48,14 @@ pub(super) fn browser(props: &PanelProps, words: &Words, live: &Live) -> Html {
 impl Page<'_> {
     /// A listener that changes the browser.
     fn on<E>(self, does: impl Fn(&mut Znodes) + 'static) -> Callback<E> {
-        let handle = self.handle.clone();
-        Callback::from(move |_| live::change(&handle, |live| does(&mut live.znodes)))
+        self.handle
+            .listener(move |handle, _| live::change(handle, |live| does(&mut live.znodes)))
     }
 
     /// A listener that changes the browser, and sends the requests that follow.
     fn asking<E>(self, does: impl Fn(&mut Znodes) -> Vec<Ask> + 'static) -> Callback<E> {
-        let handle = self.handle.clone();
-        Callback::from(move |_| live::browse(&handle, &does))
+        self.handle
+            .listener(move |handle, _| live::browse(handle, &does))
     }
 
     fn sign_in(self) -> Callback<MouseEvent> {
@@ -82,7 +82,7 @@ impl Page<'_> {
     }
 
     fn count(self, key: &str, count: usize) -> String {
-        self.words.with(key, &[("n", Word::Count(count as u64))])
+        self.words.with(key, &args![n = Word::Count(count as u64)])
     }
 
     /// How the last action went.
@@ -107,6 +107,6 @@ impl Page<'_> {
             Error::OutcomeUnknown => "browser-unknown",
             _ => "browser-refused",
         };
-        self.words.with(key, &[("error", error_name(error).into())])
+        self.words.with(key, &args![error = error_name(error)])
     }
 }

@@ -45,16 +45,15 @@ pub(crate) fn Clients(props: &PanelProps) -> Html {
         .filter(|client| client.id.0 >= 1_000 && client.node.is_some())
         .count();
     let cards = ours.iter().map(|client| card(props, &model, client));
-    let cards: Vec<Html> = cards.collect();
     html! {
         <section class="panel right clients" role="tabpanel" aria-label={words.get("tab-clients")}>
             { chooser(props, &model, &words.get("clients-at")) }
             <label class="check" title={words.get("clients-repeat-why")}><input type="checkbox" data-testid="repeat" checked={model.console.repeat} onchange={props.handle.on(Client::ToggleRepeat)} />{ words.get("clients-repeat") }</label>
-            <div class="cards">{ cards }{ for model.gone_clients().iter().map(|client| gone(words, client)) }</div>
+            <div class="cards">{ for cards }{ for model.gone_clients().iter().map(|client| gone(words, client)) }</div>
             { stores(&model) }
             { if ours.is_empty() { html! { <p class="empty">{ words.get("clients-none") }</p> } } else { html! {} } }
             { console(props, &model) }
-            { if load == 0 { html! {} } else { html! { <p class="sub">{ words.with("clients-workload", &[("n", (load as u64).into())]) }</p> } } }
+            { if load == 0 { html! {} } else { html! { <p class="sub">{ words.with("clients-workload", &args![n = load as u64]) }</p> } } }
         </section>
     }
 }
@@ -63,11 +62,9 @@ fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
     let words = &model.words;
     let on = model.console.client == Some(client.id);
     let state = match client.node {
-        _ if client.paused => words.get("clients-paused"),
-        Some(node) if client.read_only => {
-            words.with("clients-read-only", &[("node", node.0.into())])
-        }
-        Some(node) if client.attached => words.with("clients-attached", &[("node", node.0.into())]),
+        _ if client.paused => words.get("role-paused"),
+        Some(node) if client.read_only => words.with("clients-read-only", &args![node]),
+        Some(node) if client.attached => words.with("clients-attached", &args![node]),
         Some(_) => words.get("clients-connecting"),
         None => words.get("clients-away"),
     };
@@ -85,15 +82,15 @@ fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
         <div key={client.id.0} class={classes!("card", on.then_some("on"))} data-testid={format!("client-{}", sentence::client_hook(client.id))}>
             <button class="cardname" aria-pressed={on.to_string()} onclick={props.handle.on(Client::Select(client.id))}>
                 <b class="who you">{ sentence::client_name(client.id) }</b><span>{ state }</span><span class="grow"></span>
-                { if client.session.0 == 0 || client.read_only { html! {} } else { html! { <span class="num">{ words.with("clients-session", &[("session", client.session.0.into())]) }</span> } } }
+                { if client.session.0 == 0 || client.read_only { html! {} } else { html! { <span class="num">{ words.with("clients-session", &args![session = client.session.0]) }</span> } } }
             </button>
             { if client.session.0 == 0 { html! {} } else { html! {
                 <>{ recipes(model, client.id) }
                 <div class="cardfoot">
-                    <span class="life" title={words.with("clients-left", &[("left", (left / 1_000_000).into()), ("all", (client.timeout.0 / 1_000_000).into())])}><i style={format!("width:{part:.0}%")}></i></span>
-                    <button class="tinytext" aria-pressed={client.paused.to_string()} onclick={props.handle.on(Client::PauseOrResume(client.id))}>{ words.get(if client.paused { "clients-resume" } else { "clients-pause" }) }</button>
+                    <span class="life" title={words.with("clients-left", &args![left = left / 1_000_000, all = client.timeout.0 / 1_000_000])}><i style={format!("width:{part:.0}%")}></i></span>
+                    <button class="tinytext" aria-pressed={client.paused.to_string()} onclick={props.handle.on(Client::PauseOrResume(client.id))}>{ words.get(if client.paused { "tool-resume" } else { "tool-pause" }) }</button>
                     <button class="tinytext" onclick={props.handle.on(Client::Disconnect(client.id))}>{ words.get("clients-break") }</button>
-                    <button class="tinytext" onclick={props.handle.on(Client::Kill(client.id))}>{ words.get("clients-kill") }</button>
+                    <button class="tinytext" onclick={props.handle.on(Client::Kill(client.id))}>{ words.get("client-kill") }</button>
                 </div></>
             } } }
         </div>
@@ -116,7 +113,7 @@ fn recipes(model: &Model, client: ClientId) -> Html {
         let group: Vec<String> = group.collect();
         let state_text = match recipe.kind {
             RecipeKind::Roll | RecipeKind::Directory => {
-                let arguments = [("n", group.len().to_string().into()), ("who", group.join(" ").into())];
+                let arguments = args![n = group.len().to_string(), who = group.join(" ")];
                 words.with("recipe-sees", &arguments)
             }
             _ => words.get(key),
@@ -158,12 +155,8 @@ const fn recipe_name(kind: RecipeKind) -> &'static str {
 
 /// A client that was killed, until its session ends.
 fn gone(words: &Words, client: &GoneClient) -> Html {
-    let name = sentence::client_name(client.id);
-    let left = (client.left.0 / 1_000_000).into();
-    let text = words.with(
-        "stage-client-gone",
-        &[("client", name.into()), ("left", left)],
-    );
+    let left = client.left.0 / 1_000_000;
+    let text = words.with("stage-client-gone", &args![client = client.id, left]);
     html! { <div key={format!("gone-{}", client.id.0)} class="card ended" data-testid={format!("gone-{}", sentence::client_hook(client.id))}>{ text }</div> }
 }
 
@@ -175,17 +168,16 @@ fn stores(model: &Model) -> Html {
             Some((client, value)) => (sentence::client_name(*client), value.clone()),
             None => (String::new(), String::new()),
         };
-        let arguments = [("value", value.into()), ("client", who.into())];
+        let arguments = args![value, client = who];
         let token = store.greatest().0;
-        let token = (0 < token).then(|| words.with("store-token", &[("token", token.into())]));
+        let token = (0 < token).then(|| words.with("store-token", &args![token]));
         html! {
             <div key={path.to_owned()} class="card store" data-testid={format!("store:{path}")}>
-                <b>{ words.with("store", &[("path", path.into())]) }</b><span>{ words.with("store-value", &arguments) }</span>{ for token }
+                <b>{ words.with("store", &args![path]) }</b><span>{ words.with("store-value", &arguments) }</span>{ for token }
             </div>
         }
     });
-    let stores: Vec<Html> = stores.collect();
-    html! { <div class="cards">{ stores }</div> }
+    html! { <div class="cards">{ for stores }</div> }
 }
 
 fn console(props: &PanelProps, model: &Model) -> Html {
@@ -203,16 +195,13 @@ fn console(props: &PanelProps, model: &Model) -> Html {
         }
         None => format!("@{}>", model.console.at),
     };
-    let enter = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: KeyboardEvent| {
-            if event.key() == "Enter"
-                && let Some(text) = dom::take_input(&event)
-            {
-                handle.act(Client::Command(text));
-            }
-        })
-    };
+    let enter = props.handle.listener(move |handle, event: KeyboardEvent| {
+        if event.key() == "Enter"
+            && let Some(text) = dom::take_input(&event)
+        {
+            handle.act(Client::Command(text));
+        }
+    });
     let lines = model.console_lines();
     let shown: Vec<Html> = lines
         .iter()
@@ -221,7 +210,6 @@ fn console(props: &PanelProps, model: &Model) -> Html {
         .map(|(place, line)| html! { <div key={lines.len() - place}>{ said(words, line) }</div> })
         .collect();
     let tries = FIRST.iter().map(|text| html! { <button key={*text} class="btn" onclick={props.handle.on(Client::Command((*text).to_owned()))}>{ *text }</button> });
-    let tries: Vec<Html> = tries.collect();
     html! {
         <>
             <div class="cli">
@@ -229,7 +217,7 @@ fn console(props: &PanelProps, model: &Model) -> Html {
                 <div class="log" data-testid="command-output" role="log" tabindex="0">{ shown }</div>
                 <label><span>{ prompt }</span><input id="command" data-testid="command" autocomplete="off" autocapitalize="off" spellcheck="false" aria-label={words.get("command")} placeholder={words.get("command-hint")} onkeydown={enter} /></label>
             </div>
-            <div class="try" role="group" aria-label={words.get("command-try")}>{ tries }</div>
+            <div class="try" role="group" aria-label={words.get("command-try")}>{ for tries }</div>
         </>
     }
 }
@@ -252,20 +240,15 @@ fn said(words: &Words, line: &Line) -> Html {
                 Error::SessionMoved => "error-moved",
                 _ => "error-other",
             });
+            let error = error_name(*error);
             let name = match path {
-                Some(path) => words.with(
-                    "error-on",
-                    &[
-                        ("error", error_name(*error).into()),
-                        ("path", path.as_str().into()),
-                    ],
-                ),
-                None => error_name(*error).to_owned(),
+                Some(path) => words.with("error-on", &args![error, path]),
+                None => error,
             };
             html! { <span class="err">{ format!("{name}: {meaning}") }</span> }
         }
         Body::Mistake(typed, mistake) => {
-            let what = |key: &str, what: &str| words.with(key, &[("what", what.into())]);
+            let what = |key: &str, what: &str| words.with(key, &args![what]);
             let text = match mistake {
                 Mistake::Unknown(word) => what("mistake-unknown", word),
                 Mistake::OpenQuote => words.get("mistake-quote"),

@@ -8,15 +8,15 @@ mod groups;
 mod plot;
 
 use otterkeeper_sim::base::time::{Span, Time};
-use otterkeeper_sim::node::Note;
+
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::request::{Request, Response};
 use otterkeeper_sim::sim::judge::{Behind, Judgement};
-use otterkeeper_sim::sim::{Call, CallEnd, ClientEvent, ClientId, EventDetail};
+use otterkeeper_sim::sim::{Call, CallEnd, ClientEvent, ClientId};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Words, seconds};
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Model, Panel, Travel};
+use otterkeeper_web_model::state::{Model, Panel, Travel, client_event, new_role, raft_note};
 use yew::prelude::*;
 
 use crate::browser::dom;
@@ -33,7 +33,6 @@ const SHOWN: usize = 40;
 /// How many seconds the visitor can choose; 0 is the whole run.
 const WINDOWS: [u32; 4] = [1, 5, 30, 0];
 
-/// A call with its outcome.
 #[derive(Clone, Copy)]
 struct Bar<'a> {
     client: ClientId,
@@ -58,11 +57,10 @@ pub(crate) fn History(props: &PanelProps) -> Html {
         };
         html! { <button key={seconds} class="btn" aria-pressed={(model.panels.window == seconds).to_string()} onclick={props.handle.on(Panel::Window(seconds))}>{ name }</button> }
     });
-    let windows: Vec<Html> = windows.collect();
     html! {
         <section class="panel right history" role="tabpanel" aria-label={words.get("tab-history")}>
             { verdicts(props, &model, &bars) }
-            <div class="seg windows" role="group" aria-label={words.get("history-window")}>{ windows }</div>
+            <div class="seg windows" role="group" aria-label={words.get("history-window")}>{ for windows }</div>
             { if bars.is_empty() {
                 html! { <p class="empty">{ words.get("history-none") }</p> }
             } else {
@@ -78,14 +76,10 @@ pub(crate) fn History(props: &PanelProps) -> Html {
 /// The calls of the chosen time, in the order of their requests.
 fn asked(model: &Model) -> Vec<Bar<'_>> {
     let cluster = model.cluster();
-    let from = match model.panels.window {
+    let window = u64::from(model.panels.window) * 1_000_000;
+    let from = match window {
         0 => Time(0),
-        seconds => Time(
-            cluster
-                .now()
-                .0
-                .saturating_sub(u64::from(seconds) * 1_000_000),
-        ),
+        _ => Time(cluster.now().0.saturating_sub(window)),
     };
     let calls = cluster.callers().into_iter().flat_map(|client| {
         let calls = cluster.calls(client);
@@ -145,17 +139,14 @@ fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
             unchecked,
             undecided,
         } => {
-            let mut text = words.with("history-order", &[("n", (*calls as u64).into())]);
+            let mut text = words.with("history-order", &args![n = *calls as u64]);
             if 0 < *unchecked {
                 text += " ";
-                text += &words.with("history-unchecked", &[("n", (*unchecked as u64).into())]);
+                text += &words.with("history-unchecked", &args![n = *unchecked as u64]);
             }
             if !undecided.is_empty() {
                 text += " ";
-                text += &words.with(
-                    "history-undecided",
-                    &[("paths", undecided.join(", ").into())],
-                );
+                text += &words.with("history-undecided", &args![paths = undecided.join(", ")]);
             }
             html! { <p class="judged" data-testid="order" data-state="ok">{ icon(icon::TICK) }<span>{ text }</span></p> }
         }
@@ -180,11 +171,7 @@ fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
             html! { <p class="judged" data-testid="behind" data-n="0" data-state="ok">{ icon(icon::TICK) }<span>{ words.get("history-fresh") }</span></p> }
         }
         Some(most) => {
-            let arguments = [
-                ("n", (old.len() as u64).into()),
-                ("all", reads.into()),
-                ("ms", milliseconds(*most).into()),
-            ];
+            let arguments = args![n = old.len() as u64, all = reads, ms = milliseconds(*most)];
             html! { <p class="judged" data-testid="behind" data-n={old.len().to_string()} data-state="allowed">{ icon(icon::CLOCK) }<span>{ words.with("history-behind", &arguments) }</span></p> }
         }
     };
@@ -196,7 +183,7 @@ fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
     took.sort_unstable();
     let pace = took.last().map(|most| {
         let middle = took[took.len() / 2];
-        let arguments = [("ms", milliseconds(middle).into()), ("most", milliseconds(*most).into())];
+        let arguments = args![ms = milliseconds(middle), most = milliseconds(*most)];
         html! { <p class="judged" data-testid="pace">{ icon(icon::CLOCK) }<span>{ words.with("history-pace", &arguments) }</span></p> }
     });
     html! { <>{ order }{ fresh }{ for pace }</> }
@@ -206,10 +193,7 @@ fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
 fn commits(model: &Model) -> Vec<(u64, Span)> {
     let mut commits: Vec<(u64, Span)> = Vec::new();
     for event in model.run.journal() {
-        if let EventDetail::Note {
-            note: Note::Raft(RaftNote::Committed { index }),
-            ..
-        } = &event.what
+        if let Some((_, RaftNote::Committed { index })) = raft_note(&event.what)
             && commits.last().is_none_or(|(known, _)| *known < index.0)
         {
             commits.push((index.0, model.run.since_start(event.time)));
@@ -229,28 +213,23 @@ fn committed(bar: &Bar<'_>, commits: &[(u64, Span)]) -> Option<(u64, Span)> {
     Some((zxid.0, *at))
 }
 
-/// The newest calls as a list.
 fn list(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
     let words = &model.words;
     let commits = commits(model);
     let lines = bars.iter().rev().take(SHOWN).map(|bar| {
         let (answer, mark) = answer(words, bar);
         let took = plot::took(bar).map(|us| {
-            let arguments = [("ms", milliseconds(us).into())];
+            let arguments = args![ms = milliseconds(us)];
             html! { <>{ " + " }{ words.with("history-ms", &arguments) }</> }
         });
         let behind = bar.behind.map(|behind| {
             let (client, tag) = behind.missed;
             let missed = model.cluster().calls(client).find(|call| call.tag == tag);
-            let arguments = [
-                ("ms", milliseconds(behind.by.0).into()),
-                ("client", sentence::client_name(client).into()),
-                ("what", missed.map(|call| command::typed(&call.request)).unwrap_or_default().into()),
-            ];
+            let arguments = args![ms = milliseconds(behind.by.0), client, what = missed.map(|call| command::typed(&call.request)).unwrap_or_default()];
             html! { <small class="allowed">{ words.with("history-allowed", &arguments) }</small> }
         });
         let place = committed(bar, &commits).map(|(index, at)| {
-            let arguments = [("n", index.into()), ("at", seconds(at.0).into())];
+            let arguments = args![n = index, at = seconds(at.0)];
             html! { <small>{ words.with("history-place", &arguments) }</small> }
         });
         let misfit = matches!(&model.judged.order, Judgement::Broken { at, .. } if bar.end == Some(*at));
@@ -269,8 +248,7 @@ fn list(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
             </li>
         }
     });
-    let lines: Vec<Html> = lines.collect();
-    html! { <ol class="calls" onclick={go(props)}>{ lines }</ol> }
+    html! { <ol class="calls" onclick={go(props)}>{ for lines }</ol> }
 }
 
 /// The outcome of a call in a few words, and its icon.
@@ -279,7 +257,7 @@ fn answer(words: &Words, bar: &Bar<'_>) -> (String, &'static str) {
         None => (words.get("history-open"), icon::MINUS),
         Some(CallEnd::Unknown { .. }) => (words.get("history-unknown"), icon::MINUS),
         Some(CallEnd::Returned { reply, .. }) => match &reply.result {
-            Err(error) => (command::error_name(*error).to_owned(), icon::CROSS),
+            Err(error) => (command::error_name(*error), icon::CROSS),
             Ok(Response::Data { data, .. }) => (command::show(data.as_deref()), icon::TICK),
             Ok(Response::Created { path, .. }) => (path.clone(), icon::TICK),
             Ok(Response::Children { names, .. }) => (format!("[{}]", names.join(", ")), icon::TICK),
@@ -301,25 +279,20 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
         if until < event.time {
             break;
         }
-        match &event.what {
-            EventDetail::Note {
-                node,
-                note: Note::Raft(RaftNote::Role { role, .. }),
-            } if *node == bar.call.node => {
-                let deposed = led && *role == Role::Follower && bar.call.invoked <= event.time;
-                if deposed {
-                    found.push(sentence::sentence(words, event));
-                }
-                led = *role == Role::Leader;
+        if let Some((node, role, _)) = new_role(&event.what)
+            && node == bar.call.node
+        {
+            if led && role == Role::Follower && bar.call.invoked <= event.time {
+                found.push(sentence::sentence(words, event));
             }
-            EventDetail::Client {
-                client,
-                event: ClientEvent::Disconnected { reason },
-            } if *client == bar.client && event.time == until && bar.end.is_some() => {
-                let why = sentence::close_reason(words, *reason);
-                found.push(words.with("history-closed", &[("why", why.into())]));
-            }
-            _ => {}
+            led = role == Role::Leader;
+        } else if let Some((client, ClientEvent::Disconnected { reason })) =
+            client_event(&event.what)
+            && client == bar.client
+            && bar.end == Some(event.time)
+        {
+            let why = sentence::close_reason(words, *reason);
+            found.push(words.with("history-closed", &args![why]));
         }
     }
     found
@@ -331,8 +304,7 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
 /// Goes to the moment of the call that is clicked. One listener serves all calls, because each drawing makes
 /// hundreds of them.
 fn go(props: &PanelProps) -> Callback<MouseEvent> {
-    let handle = props.handle.clone();
-    Callback::from(move |event: MouseEvent| {
+    props.handle.listener(move |handle, event: MouseEvent| {
         if let Some(us) = dom::closest_number(&event, "data-at") {
             handle.act(Travel::To(Span(us)));
         }

@@ -47,12 +47,12 @@ fn node(props: &PanelProps, model: &Model, id: NodeId) -> Html {
     let cluster = model.cluster();
     let disk = cluster.disk(id);
     let Some(member) = cluster.member(id) else {
-        let on_disk = disk.map(|disk| (words.get("fact-disk"), disk_text(words, &disk)));
+        let on_disk = disk.map(|disk| ("fact-disk", disk_text(words, &disk)));
         return html! {
             <>
                 { title(words, id, disk.map_or(0, |disk| disk.vote.term.0), &words.get("role-down")) }
                 <p class="quote">{ words.get("down-hint") }</p>
-                { facts(on_disk.into_iter().collect()) }
+                { facts(words, on_disk.into_iter().collect()) }
             </>
         };
     };
@@ -67,7 +67,7 @@ fn node(props: &PanelProps, model: &Model, id: NodeId) -> Html {
         <>
             { title(words, id, member.term.0, &role_text(words, &member)) }
             { for hint }
-            { facts(node_facts(model, &member)) }
+            { facts(words, node_facts(model, &member)) }
             { withheld(model, id) }
             { peers(model, id) }
             { sessions(model, id) }
@@ -89,7 +89,7 @@ fn role_text(words: &Words, member: &MemberView) -> String {
     match (member.role, member.leader) {
         _ if member.halted => words.get("role-halted"),
         (Role::Follower, Some(leader)) => {
-            let follows = words.with("follows", &[("leader", leader.0.into())]);
+            let follows = words.with("follows", &args![leader]);
             format!("{role}, {follows}")
         }
         (Role::Follower, None) => format!("{role}, {}", words.get("no-leader")),
@@ -100,47 +100,38 @@ fn role_text(words: &Words, member: &MemberView) -> String {
 /// Buttons for rarer interventions, each as a script line.
 fn more(props: &PanelProps, words: &Words, lines: Vec<(&'static str, String)>) -> Html {
     let buttons = lines.into_iter().map(|(key, line)| html! { <button {key} class="btn" data-testid={key} onclick={props.handle.on(Intervene::Script(line))}>{ words.get(key) }</button> });
-    let buttons: Vec<Html> = buttons.collect();
-    html! { <><h3>{ words.get("fault-more") }</h3><div class="row">{ buttons }</div></> }
+    html! { <><h3>{ words.get("fault-more") }</h3><div class="row">{ for buttons }</div></> }
 }
 
-fn node_facts(model: &Model, member: &MemberView) -> Vec<(String, String)> {
+fn node_facts(model: &Model, member: &MemberView) -> Vec<(&'static str, String)> {
     let (words, cluster) = (&model.words, model.cluster());
     let now = cluster.clock(member.id);
     let (armed, due) = member.election_timer;
     let timer = match due {
         // A member that may not vote has no timer.
         Time::NEVER => words.get("fact-none"),
-        due => words.with(
-            "fact-timer-value",
-            &[
-                ("left", due.since(now).as_ms().into()),
-                ("all", due.since(armed).as_ms().into()),
-            ],
-        ),
+        due => {
+            let [left, all] = [now, armed].map(|it| due.since(it).as_ms());
+            words.with("fact-timer-value", &args![left, all])
+        }
     };
     let timer_name = match member.role {
         Role::Leader => "fact-quorum-check",
         _ => "fact-timer",
     };
-    let log = match member.last.index < member.first {
-        true => words.get("fact-log-empty"),
-        false => words.with(
-            "fact-log-value",
-            &[
-                ("first", member.first.0.into()),
-                ("last", member.last.index.0.into()),
-                ("term", member.last.term.0.into()),
-            ],
-        ),
+    let (first, last, term) = (member.first, member.last.index, member.last.term);
+    let log = if last < first {
+        words.get("fact-log-empty")
+    } else {
+        words.with("fact-log-value", &args![first, last, term])
     };
     let or = |value: Option<String>, none: &str| value.unwrap_or_else(|| words.get(none));
     let voted_for = member.voted_for.map(|id| id.to_string());
     let snapshot = member.snapshot.map(|last| last.to_string());
-    let bytes = [("n", member.log_bytes.into())];
+    let bytes = args![n = member.log_bytes];
     let ahead = (now.0 as i64 - cluster.now().0 as i64) / 1_000;
     let mut facts = vec![
-        ("fact-voted", or(voted_for, "fact-no-vote")),
+        ("fact-voted", or(voted_for, "fact-none")),
         (timer_name, timer),
         ("fact-log", log),
         ("fact-committed", member.commit.to_string()),
@@ -162,30 +153,20 @@ fn node_facts(model: &Model, member: &MemberView) -> Vec<(String, String)> {
         ]);
     }
     facts.push(("fact-clock", format!("{ahead:+} ms")));
-    let named = facts
-        .into_iter()
-        .map(|(key, value)| (words.get(key), value));
-    named.collect()
+    facts
 }
 
 fn disk_text(words: &Words, disk: &DiskView) -> String {
     let state = if disk.frozen {
         words.get("fact-disk-frozen")
     } else if disk.waiting > 0 {
-        words.with(
-            "fact-disk-waiting",
-            &[("n", Word::Count(disk.waiting as u64))],
-        )
+        let n = Word::Count(disk.waiting as u64);
+        words.with("fact-disk-waiting", &args![n])
     } else {
         words.get("fact-disk-idle")
     };
-    let holds = words.with(
-        "fact-disk-holds",
-        &[
-            ("term", disk.vote.term.0.into()),
-            ("last", disk.last.0.into()),
-        ],
-    );
+    let (term, last) = (disk.vote.term, disk.last);
+    let holds = words.with("fact-disk-holds", &args![term, last]);
     format!("{state}; {holds}")
 }
 
@@ -197,11 +178,10 @@ fn withheld(model: &Model, id: NodeId) -> Html {
         return html! {};
     }
     let lines = held.iter().take(6).enumerate().map(|(key, held)| {
-        let to = words.with("withheld-to", &[("node", held.to.0.into())]);
+        let to = words.with("withheld-to", &args![node = held.to]);
         html! { <p {key} class="quote"><b>{ to }</b>{ ": " }{ sentence::says(words, &held.message) }</p> }
     });
-    let lines: Vec<Html> = lines.collect();
-    html! { <><h3>{ words.get("withheld") }</h3><div>{ lines }</div></> }
+    html! { <><h3>{ words.get("withheld") }</h3><div>{ for lines }</div></> }
 }
 
 /// A leader's knowledge of the other nodes.
@@ -221,13 +201,12 @@ fn peers(model: &Model, id: NodeId) -> Html {
             <tr key={peer.id.0}><td>{ peer.id.0 }</td><td>{ state }</td><td>{ peer.matched.0 }</td><td>{ peer.next.0 }</td><td>{ peer.inflight }</td></tr>
         }
     });
-    let rows: Vec<Html> = rows.collect();
     html! {
         <>
             <h3>{ words.get("peers") }</h3>
             <table class="grid">
                 <thead><tr><th>{ words.get("peer") }</th><th>{ words.get("peer-state") }</th><th>{ words.get("peer-matched") }</th><th>{ words.get("peer-next") }</th><th>{ words.get("peer-inflight") }</th></tr></thead>
-                <tbody>{ rows }</tbody>
+                <tbody>{ for rows }</tbody>
             </table>
         </>
     }
@@ -243,10 +222,10 @@ fn sessions(model: &Model, id: NodeId) -> Html {
             // The leader adds a third to the timeout.
             let all = Span(session.timeout.0 / 3 * 4);
             let (left, all) = (seconds(deadline.since(now)), seconds(all));
-            words.with("clients-left", &[("left", left.into()), ("all", all.into())])
+            words.with("clients-left", &args![left, all])
         });
         html! {
-            <tr key={session.id.0}><td>{ words.with("clients-session", &[("session", session.id.0.into())]) }</td><td>{ words.with("end-node", &[("node", session.node.0.into())]) }</td><td>{ left.unwrap_or_default() }</td></tr>
+            <tr key={session.id.0}><td>{ words.with("clients-session", &args![session = session.id.0]) }</td><td>{ words.with("end-node", &args![node = session.node]) }</td><td>{ left.unwrap_or_default() }</td></tr>
         }
     });
     let rows: Vec<Html> = rows.collect();
@@ -271,10 +250,10 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
         _ => "message-arrived",
     };
     let mut list = vec![
-        (words.get("message-from"), sentence::end(words, flight.from)),
-        (words.get("message-to"), sentence::end(words, flight.to)),
-        (words.get("message-sent"), at(flight.sent)),
-        (words.get(ends), at(ended)),
+        ("message-from", sentence::end(words, flight.from)),
+        ("message-to", sentence::end(words, flight.to)),
+        ("message-sent", at(flight.sent)),
+        (ends, at(ended)),
     ];
     let mut quote = String::new();
     let mut entries = Vec::new();
@@ -282,7 +261,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
         PacketBody::Peer(message) => {
             if let PeerMessage::Raft(raft) = &**message {
                 quote = sentence::says(words, raft);
-                list.push((words.get("message-term"), raft.term().to_string()));
+                list.push(("message-term", raft.term().to_string()));
                 if let otterkeeper_sim::raft::message::Message::Append {
                     entries: carried, ..
                 } = raft
@@ -299,7 +278,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
         PacketBody::Reply { reply, .. } => {
             quote = match &reply.result {
                 Ok(_) => format!("zxid {}", reply.zxid),
-                Err(error) => command::error_name(*error).to_owned(),
+                Err(error) => command::error_name(*error),
             }
         }
         PacketBody::Watch { event, .. } => {
@@ -314,15 +293,14 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     let boxes = entries.iter().map(|(id, label)| {
         html! { <div key={id.index.0} class={classes!("entry", term_class(id.term.0))}><b>{ id.term.0 }</b><span>{ format!("{} {label}", id.index) }</span></div> }
     });
-    let boxes: Vec<Html> = boxes.collect();
     let took = ended.since(flight.sent).0;
     let middle = Span(model.run.since_start(flight.sent).0 + took / 2);
     html! {
         <>
             <div class="title">{ sentence::kind(words, &flight.cargo) }</div>
             { if quote.is_empty() { html! {} } else { html! { <p class="quote">{ quote }</p> } } }
-            { facts(list) }
-            <div class="carried">{ boxes }</div>
+            { facts(words, list) }
+            <div class="carried">{ for boxes }</div>
             { if under_way { html! {
                 <div class="row">
                     { deal("drop", "X", "message-drop", Intervene::DropMessage) }
@@ -347,35 +325,26 @@ fn link(props: &PanelProps, model: &Model, from: NodeId, to: NodeId) -> Html {
             true => "stage-link-up",
             false => "stage-link-cut",
         };
-        let (min, max) = (
-            link.profile.delay_min.as_ms(),
-            link.profile.delay_max.as_ms(),
-        );
-        let delay = [("min", min.into()), ("max", max.into())];
+        let (min, max) = (link.profile.delay_min, link.profile.delay_max);
+        let delay = args![min = min.as_ms(), max = max.as_ms()];
         let percent = |per_mille| format!("{} %", sentence::percent(per_mille));
         list = vec![
-            (words.get("peer-state"), words.get(state)),
-            (words.get("link-delay"), words.with("delay-value", &delay)),
-            (words.get("link-loss"), percent(link.profile.loss_per_mille)),
-            (
-                words.get("link-twice"),
-                percent(link.profile.duplicate_per_mille),
-            ),
-            (
-                words.get("link-overtake"),
-                percent(link.profile.reorder_per_mille),
-            ),
+            ("peer-state", words.get(state)),
+            ("delay", words.with("delay-value", &delay)),
+            ("loss", percent(link.profile.loss_per_mille)),
+            ("link-twice", percent(link.profile.duplicate_per_mille)),
+            ("link-overtake", percent(link.profile.reorder_per_mille)),
         ];
     }
     let ends = (End::Node(from), End::Node(to));
     let flights = cluster
         .packets()
         .filter(|flight| (flight.from, flight.to) == ends);
-    list.push((words.get("link-under-way"), flights.count().to_string()));
+    list.push(("link-under-way", flights.count().to_string()));
     html! {
         <>
-            <div class="title">{ words.with("link-title", &[("from", from.0.into()), ("to", to.0.into())]) }</div>
-            { facts(list) }
+            <div class="title">{ words.with("link-title", &args![from, to]) }</div>
+            { facts(words, list) }
             <div class="row"><button class="btn" data-testid="cut" onclick={props.handle.on(Intervene::CutOrHeal(from, to))}>{ words.get(if up { "link-cut" } else { "link-heal" }) }</button></div>
             { more(props, words, model.link_lines(from, to)) }
         </>
@@ -392,10 +361,9 @@ fn title(words: &Words, id: NodeId, term: u64, role: &str) -> Html {
     }
 }
 
-fn facts(list: Vec<(String, String)>) -> Html {
-    let rows = list.into_iter().map(|(name, value)| {
-        html! { <div key={name.clone()}><dt>{ name }</dt><dd key={value.clone()} class="changed">{ value }</dd></div> }
+fn facts(words: &Words, list: Vec<(&'static str, String)>) -> Html {
+    let rows = list.into_iter().map(|(key, value)| {
+        html! { <div {key}><dt>{ words.get(key) }</dt><dd key={value.clone()} class="changed">{ value }</dd></div> }
     });
-    let rows: Vec<Html> = rows.collect();
-    html! { <dl class="facts">{ rows }</dl> }
+    html! { <dl class="facts">{ for rows }</dl> }
 }

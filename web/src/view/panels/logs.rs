@@ -1,10 +1,10 @@
 //! The logs: a row for each node, and a box for each entry with its term as a number and a colour.
 //! An entry that is not committed is dashed, and one that was discarded or failed is struck out.
 
+use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::state::{Cell, Column, Copies, Fate, LogRow, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;
-use otterkeeper_web_model::{command, sentence};
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
@@ -43,18 +43,13 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
             row,
             columns: table.columns.clone(),
             name: if table.is_roomy {
-                words.with("otter-name", &[("node", id.0.into())])
+                words.with("otter-name", &args![node = id])
             } else {
                 id.to_string()
             },
             is_button: has_tools,
             form,
-            role: match member {
-                Some(_) if model.cluster().is_paused(id) => words.get("role-paused"),
-                Some(_) if model.is_old_leader(id) => words.get("role-old-leader"),
-                Some(member) => sentence::role(words, member.role),
-                None => words.get("role-down"),
-            },
+            role: words.get(model.role_key(id)),
             selected: model.focus.selection == Some(Selection::Node(id)),
             lang: words.lang,
         };
@@ -138,11 +133,7 @@ fn caption(model: &Model, copies: &Copies, rows: usize) -> Html {
         ("logs-open", "waits")
     };
     let all = model.cluster().members().len() as u64;
-    let words = [
-        ("value", copies.value.as_str().into()),
-        ("n", copies.count.into()),
-        ("all", all.into()),
-    ];
+    let words = args![value = copies.value.as_str(), n = copies.count, all];
     html! {
         <td class={classes!("caption", class)} rowspan={rows.to_string()} data-testid={key}>
             <b>{ model.words.with(key, &words) }</b>{ " " }<span>{ model.words.with("logs-copies", &words) }</span>

@@ -25,7 +25,7 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
             } else {
                 let up = is_up(cluster, *from, *to);
                 let state = words.get(if up { "stage-link-up" } else { "stage-link-cut" });
-                let label = words.with("stage-link", &[("from", from.0.into()), ("to", to.0.into()), ("state", state.into())]);
+                let label = words.with("stage-link", &args![from, to, state]);
                 html! {
                     <button id={(from.0 == 1 && to.0 == 2).then_some("matrix")} aria-pressed={(!up).to_string()} aria-label={label.clone()} title={label} onclick={props.handle.on(Intervene::CutOrHeal(*from, *to))}>
                         { if up { "\u{b7}" } else { "\u{d7}" } }
@@ -50,10 +50,10 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
                 <output>{ format!("{} %", sentence::percent(loss)) }</output>
                 <label for="delay">{ words.get("delay") }</label>
                 <Field name="delay" kind="range" range={["3", "300", "3"]} value={delay.to_string()} enter={slid(&props.handle, Intervene::Delay)} />
-                <output>{ words.with("delay-value", &[("min", min.as_ms().into()), ("max", max.as_ms().into())]) }</output>
+                <output>{ words.with("delay-value", &args![min = min.as_ms(), max = max.as_ms()]) }</output>
                 <label for="load">{ words.get("load") }</label>
                 <Field name="load" kind="range" range={["0", "200", "5"]} value={load.to_string()} enter={slid(&props.handle, Intervene::Load)} />
-                <output>{ words.with("load-value", &[("n", u64::from(load).into())]) }</output>
+                <output>{ words.with("load-value", &args![n = u64::from(load)]) }</output>
             </div>
             <div class="matrix-row">
                 <table class="matrix" aria-label={words.get("matrix")} title={words.get("matrix")}>
@@ -110,8 +110,7 @@ fn presets(ids: &[NodeId], leader: Option<NodeId>) -> [(&'static str, Vec<(NodeI
 }
 
 fn slid(handle: &ModelHandle, action: fn(u32) -> Intervene) -> Callback<String> {
-    let handle = handle.clone();
-    Callback::from(move |text: String| {
+    handle.listener(move |handle, text: String| {
         if let Ok(value) = text.parse() {
             handle.act(action(value));
         }

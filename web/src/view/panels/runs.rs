@@ -29,34 +29,24 @@ pub(crate) fn Runs(props: &PanelProps) -> Html {
         Until::all().partition(|until| matches!(until, Until::Sent(_)));
     let until: Vec<Html> = turns.into_iter().map(option).collect();
     let kinds: Vec<Html> = kinds.into_iter().map(option).collect();
-    let chosen = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: Event| {
-            let named = |(_, name)| Until::all().find(|until| until.name() == name);
-            if let Some(until) = dom::choice(&event).and_then(named) {
-                handle.act(Travel::Until(until));
-            }
-        })
-    };
-    let go = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: KeyboardEvent| {
-            let text = dom::input(&event);
-            if event.key() == "Enter"
-                && let Some(at) = text.and_then(|text| dom::number(text.trim()))
-            {
-                handle.act(Travel::To(Span((at.max(0.0) * 1e6) as u64)));
-            }
-        })
-    };
+    let chosen = props.handle.listener(move |handle, event: Event| {
+        let named = |(_, name)| Until::all().find(|until| until.name() == name);
+        if let Some(until) = dom::choice(&event).and_then(named) {
+            handle.act(Travel::Until(until));
+        }
+    });
+    let go = props.handle.listener(move |handle, event: KeyboardEvent| {
+        let text = dom::input(&event);
+        if event.key() == "Enter"
+            && let Some(at) = text.and_then(|text| dom::number(text.trim()))
+        {
+            handle.act(Travel::To(Span((at.max(0.0) * 1e6) as u64)));
+        }
+    });
     let earlier = local_storage::earlier().into_iter().map(|run| {
         let text = words.with(
             "earlier-run",
-            &[
-                ("n", run.nodes.into()),
-                ("seed", run.seed.into()),
-                ("did", run.interventions.into()),
-            ],
+            &args![n = run.nodes, seed = run.seed, did = run.interventions],
         );
         html! { <li key={run.address.clone()}><a href={run.address}>{ text }</a></li> }
     });
@@ -103,31 +93,26 @@ fn row(props: &PanelProps, model: &Model, number: usize, branch: &Branch) -> Htm
     let name = match (&branch.name, branch.fork) {
         (Some(name), _) => name.clone(),
         (None, None) => words.get("branch-main"),
-        (None, Some(left)) => words.with(
-            "branch-from",
-            &[
-                ("parent", compare::name(model, left.branch).into()),
-                ("event", left.event.into()),
-            ],
-        ),
+        (None, Some(left)) => {
+            let parent = compare::name(model, left.branch);
+            words.with("branch-from", &args![parent, event = left.event])
+        }
     };
     let time = format!("{:.3}", branch.end.0 as f64 / 1e6);
-    let end = words.with(
-        "run-end",
-        &[("events", branch.end_event.into()), ("time", time.into())],
-    );
+    let end = words.with("run-end", &args![events = branch.end_event, time]);
     let here = number == model.run.branch;
     let compared = model.compared() == Some(number);
     let other = (!compared).then_some(number);
     let beside = if here {
-        let handle = props.handle.clone();
-        let renamed = Callback::from(move |name| handle.act(Timeline::Name(number, name)));
+        let renamed = props
+            .handle
+            .listener(move |handle, name| handle.act(Timeline::Name(number, name)));
         html! { <Field name="branch-name" class="name" maxlength="40" label={words.get("branch-name")} value={branch.name.clone().unwrap_or_default()} enter={renamed} /> }
     } else {
         html! {
             <>
                 <button class="tiny wide" data-testid={format!("compare-{}", number + 1)} aria-pressed={compared.to_string()} onclick={props.handle.on(Timeline::Compare(other))}>{ words.get("compare") }</button>
-                <button class="tiny" data-testid={format!("delete-{}", number + 1)} aria-label={words.with("branch-delete", &[("name", compare::name(model, number).into())])} title={words.get("branch-delete-hint")} onclick={props.handle.on(Timeline::Delete(number))}>{ icon(icon::CROSS) }</button>
+                <button class="tiny" data-testid={format!("delete-{}", number + 1)} aria-label={words.with("branch-delete", &args![name = compare::name(model, number)])} title={words.get("branch-delete-hint")} onclick={props.handle.on(Timeline::Delete(number))}>{ icon(icon::CROSS) }</button>
             </>
         }
     };
@@ -148,16 +133,14 @@ fn bookmarks(props: &PanelProps, model: &Model) -> Html {
         return html! { <p class="empty">{ words.get("bookmarks-none") }</p> };
     }
     let rows = model.bookmarks.iter().enumerate().map(|(place, mark)| {
-        let branch = (mark.branch as u64 + 1).into();
-        let text = words.with("bookmark-at", &[("branch", branch), ("event", mark.event.into())]);
+        let text = words.with("bookmark-at", &args![branch = mark.branch as u64 + 1, event = mark.event]);
         html! {
             <li key={place} data-testid="bookmarked">
                 <button onclick={props.handle.on(Travel::ToBookmark(place))}><time>{ seconds(mark.at.0) }</time><span>{ text }</span></button>
             </li>
         }
     });
-    let rows: Vec<Html> = rows.collect();
-    html! { <ol class="interventions">{ rows }</ol> }
+    html! { <ol class="interventions">{ for rows }</ol> }
 }
 
 fn interventions(props: &PanelProps, model: &Model) -> Html {
@@ -174,8 +157,7 @@ fn interventions(props: &PanelProps, model: &Model) -> Html {
             </li>
         }
     });
-    let rows: Vec<Html> = rows.collect();
-    html! { <ol class="interventions">{ rows }</ol> }
+    html! { <ol class="interventions">{ for rows }</ol> }
 }
 
 fn until_name(model: &Model, until: Until) -> String {

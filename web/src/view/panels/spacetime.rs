@@ -52,21 +52,18 @@ pub(crate) fn SpaceTime(props: &PanelProps) -> Html {
         })
     };
     let drag = drag(&props.handle, dragged);
-    let wheel = {
-        let handle = props.handle.clone();
-        Callback::from(move |event: WheelEvent| {
-            let (across, down) = (event.delta_x(), event.delta_y());
-            let by = if across.abs() < down.abs() {
-                down
-            } else {
-                across
-            };
-            handle.act(match event.ctrl_key() {
-                true => Lanes::Zoom(by.signum() as i32),
-                false => Lanes::Pan((by.clamp(-300.0, 300.0) / 2.0) as i64),
-            });
-        })
-    };
+    let wheel = props.handle.listener(move |handle, event: WheelEvent| {
+        let (across, down) = (event.delta_x(), event.delta_y());
+        let by = if across.abs() < down.abs() {
+            down
+        } else {
+            across
+        };
+        handle.act(match event.ctrl_key() {
+            true => Lanes::Zoom(by.signum() as i32),
+            false => Lanes::Pan((by.clamp(-300.0, 300.0) / 2.0) as i64),
+        });
+    });
     let button = |id: &'static str, path: &'static str, action: Lanes| {
         html! { <button class="btn icon quiet" data-testid={id} aria-label={words.get(id)} title={words.get(id)} onclick={props.handle.on(action)}>{ icon(path) }</button> }
     };
@@ -82,7 +79,7 @@ pub(crate) fn SpaceTime(props: &PanelProps) -> Html {
                     { filter(props, "diagram-find", &model.diagram.search, Lanes::Find) }
                     <div class="as" role="group" aria-label={words.get("diagram-lanes")}>{ for lanes(props, &model) }</div>
                     <label class="check" title={words.get("diagram-lens-what")}><input type="checkbox" data-testid="lens" checked={model.diagram.lens} onchange={props.handle.on(Lanes::ToggleLens)} />{ words.get("diagram-lens") }</label>
-                    <label class="check"><input type="checkbox" checked={!model.ui.heartbeats_hidden} onchange={props.handle.on(Ui::ToggleHeartbeats)} />{ words.get("legend-heartbeat") }</label>
+                    <label class="check"><input type="checkbox" checked={!model.ui.heartbeats_hidden} onchange={props.handle.on(Ui::ToggleHeartbeats)} />{ words.get("kind-heartbeat") }</label>
                     { if model.diagram.left_edge.is_some() { button("diagram-now", icon::NEWEST, Lanes::Pan(i64::from(i32::MAX))) } else { html! {} } }
                     { button("zoom-out", icon::MINUS, Lanes::Zoom(1)) }{ button("zoom-in", icon::PLUS, Lanes::Zoom(-1)) }
                     { button("diagram-close", icon::CROSS, Lanes::Toggle) }
@@ -108,7 +105,7 @@ fn lanes(props: &PanelProps, model: &Model) -> Vec<Html> {
         };
         let title = match place {
             0 => model.words.get("diagram-clients"),
-            _ => model.words.with("end-node", &[("node", place.into())]),
+            _ => model.words.with("end-node", &args![node = place]),
         };
         let on = (model.diagram.hidden_lanes >> place) & 1 == 0;
         html! { <button key={place} aria-pressed={on.to_string()} aria-label={title.clone()} {title} data-testid={format!("lane-{place}")} onclick={props.handle.on(Lanes::ToggleLane(place))}>{ text }</button> }
@@ -126,8 +123,7 @@ fn is_still((from, to): (f64, f64)) -> bool {
 
 /// Pans the diagram. A drag to the right shows earlier times.
 fn drag(handle: &ModelHandle, dragged: Drag) -> Callback<PointerEvent> {
-    let handle = handle.clone();
-    Callback::from(move |event: PointerEvent| {
+    handle.listener(move |handle, event: PointerEvent| {
         let x = f64::from(event.client_x());
         if event.type_() == "pointerdown" {
             *dragged.borrow_mut() = Some((x, x));
@@ -150,8 +146,7 @@ fn drag(handle: &ModelHandle, dragged: Drag) -> Callback<PointerEvent> {
 }
 
 fn keys(handle: &ModelHandle) -> Callback<KeyboardEvent> {
-    let handle = handle.clone();
-    Callback::from(move |event: KeyboardEvent| {
+    handle.listener(move |handle, event: KeyboardEvent| {
         let action = match event.key().as_str() {
             "ArrowLeft" => Lanes::Pan(-100),
             "ArrowRight" => Lanes::Pan(100),
@@ -168,43 +163,37 @@ fn keys(handle: &ModelHandle) -> Callback<KeyboardEvent> {
 
 /// The upper edge of the diagram, which changes its height by dragging or by arrow keys.
 fn grip(handle: &ModelHandle, model: &Model) -> Html {
-    let drag = {
-        let handle = handle.clone();
-        Callback::from(move |event: PointerEvent| {
-            let Some(target) = dom::target::<Element>(&event) else {
-                return;
-            };
-            if event.type_() == "pointerdown" {
-                let _ = target.set_pointer_capture(event.pointer_id());
-                return;
-            }
-            if event.buttons() == 0 {
-                return;
-            }
-            let Some(bar) = element("bar") else { return };
-            let height = bar.get_bounding_client_rect().top() - f64::from(event.client_y());
-            handle.act(Lanes::Height(height.max(0.0) as u32));
-        })
-    };
-    let keys = {
-        let handle = handle.clone();
-        Callback::from(move |event: KeyboardEvent| {
-            let model = handle.read();
-            let height = if model.diagram.open {
-                model.diagram.height
-            } else {
-                80
-            };
-            drop(model);
-            let height = match event.key().as_str() {
-                "ArrowUp" => height + 40,
-                "ArrowDown" => height.saturating_sub(40),
-                _ => return,
-            };
-            dom::consume(&event);
-            handle.act(Lanes::Height(height));
-        })
-    };
+    let drag = handle.listener(move |handle, event: PointerEvent| {
+        let Some(target) = dom::target::<Element>(&event) else {
+            return;
+        };
+        if event.type_() == "pointerdown" {
+            let _ = target.set_pointer_capture(event.pointer_id());
+            return;
+        }
+        if event.buttons() == 0 {
+            return;
+        }
+        let Some(bar) = element("bar") else { return };
+        let height = bar.get_bounding_client_rect().top() - f64::from(event.client_y());
+        handle.act(Lanes::Height(height.max(0.0) as u32));
+    });
+    let keys = handle.listener(move |handle, event: KeyboardEvent| {
+        let model = handle.read();
+        let height = if model.diagram.open {
+            model.diagram.height
+        } else {
+            80
+        };
+        drop(model);
+        let height = match event.key().as_str() {
+            "ArrowUp" => height + 40,
+            "ArrowDown" => height.saturating_sub(40),
+            _ => return,
+        };
+        dom::consume(&event);
+        handle.act(Lanes::Height(height));
+    });
     let height = if model.diagram.open {
         model.diagram.height
     } else {
@@ -255,7 +244,7 @@ fn table(props: &PanelProps, model: &Model) -> Html {
         .filter(|trace| diagram.is_bright(trace));
     let rows = bright.take(ROWS).map(|trace| {
         let fate = match trace.event {
-            0 => words.get("way-under-way"),
+            0 => words.get("link-under-way"),
             _ if trace.lost => words.get("way-lost"),
             _ => seconds(trace.ended.since(start).0),
         };
@@ -268,12 +257,11 @@ fn table(props: &PanelProps, model: &Model) -> Html {
             </tr>
         }
     });
-    let rows: Vec<Html> = rows.collect();
     html! {
         <div class="ways" tabindex="0" role="region" aria-label={words.get("diagram-table")}>
             <table data-testid="ways">
                 <thead><tr><th scope="col">{ words.get("message-sent") }</th><th scope="col">{ words.get("message-arrives") }</th><th scope="col">{ words.get("way") }</th><th scope="col">{ words.get("way-what") }</th></tr></thead>
-                <tbody>{ rows }</tbody>
+                <tbody>{ for rows }</tbody>
             </table>
         </div>
     }
@@ -312,7 +300,7 @@ fn draw(model: &Model, canvas: &HtmlCanvasElement) {
 
 /// Says how many clients have no lane.
 fn without(model: &Model, clients: usize) {
-    let arguments = [("n", Word::Count(clients as u64))];
+    let arguments = args![n = Word::Count(clients as u64)];
     let text = (0 < clients).then(|| model.words.with("diagram-without", &arguments));
     if let Some(line) = element("without") {
         let text = text.unwrap_or_default();
@@ -349,7 +337,6 @@ impl Pen {
         found.unwrap_or_default().trim().to_owned()
     }
 
-    /// The colour of a term.
     fn term(&self, term: u64) -> String {
         let hue = self.colour(&format!("--h{}", term % 8));
         format!(

@@ -8,14 +8,13 @@ use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::causality::Lens;
 use otterkeeper_web_model::i18n::{Lang, Word, seconds};
 use otterkeeper_web_model::sentence::{self, Actor};
-use otterkeeper_web_model::state::{Model, Travel, Ui, weight};
+use otterkeeper_web_model::state::{Model, Travel, Ui, client_event, raft_note, weight};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::widgets::term::term_class;
 
-/// The limit of lines.
 const SHOWN: usize = 60;
 
 #[component]
@@ -125,7 +124,7 @@ fn Line(line: &LineProps) -> Html {
     );
     let said = match (line.times, many(event)) {
         (1, _) => sentence::sentence(words, event),
-        (times, Some(key)) => words.with(key, &[("n", Word::Count(times))]),
+        (times, Some(key)) => words.with(key, &args![n = Word::Count(times)]),
         (times, None) => format!("{} \u{d7}{times}", sentence::sentence(words, event)),
     };
     let (handle, number) = (line.handle.clone(), event.number);
@@ -158,34 +157,21 @@ fn many(event: &SimEvent) -> Option<&'static str> {
     }
 }
 
-/// The client of an event.
 fn speaker(event: &SimEvent) -> Option<ClientId> {
-    match event.what {
-        EventDetail::Client { client, .. } => Some(client),
-        _ => None,
-    }
+    client_event(&event.what).map(|it| it.0)
 }
 
 /// The client that an event reports to be disconnected.
 fn attempt(event: &SimEvent) -> Option<ClientId> {
-    match event.what {
-        EventDetail::Client {
-            client,
-            event: ClientEvent::Disconnected { .. },
-        } => Some(client),
-        _ => None,
-    }
+    let (client, event) = client_event(&event.what)?;
+    matches!(event, ClientEvent::Disconnected { .. }).then_some(client)
 }
 
 /// The CSS class of the term that an event is about.
 fn term(event: &SimEvent) -> Option<String> {
-    use otterkeeper_sim::node::Note;
     use otterkeeper_sim::raft::note::Note as Raft;
-    match &event.what {
-        EventDetail::Note {
-            note: Note::Raft(Raft::Role { term, .. } | Raft::Voted { term, .. }),
-            ..
-        } => Some(term_class(term.0)),
+    match raft_note(&event.what)?.1 {
+        Raft::Role { term, .. } | Raft::Voted { term, .. } => Some(term_class(term.0)),
         _ => None,
     }
 }

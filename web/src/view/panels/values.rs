@@ -13,10 +13,9 @@ pub(crate) fn values(props: &PanelProps, model: &Model) -> Html {
     let words = &model.words;
     let shown = model.panels.values_turned ^ !RARE;
     let heads = model.cluster().members().into_iter().map(|id| {
-        let name = words.with("end-node", &[("node", id.0.into())]);
+        let name = words.with("end-node", &args![node = id]);
         html! { <th key={id.0} scope="col"><button class="pick" aria-label={name} data-testid={format!("column-{id}")} onclick={props.handle.on(Ui::Select(Some(Selection::Node(id))))}>{ id.0 }</button></th> }
     });
-    let heads: Vec<Html> = heads.collect();
     let chosen = VALUES.into_iter().enumerate();
     let chosen = chosen.filter(|(place, _)| (shown >> place) & 1 == 1);
     let rows: Vec<Html> = chosen.map(|(_, key)| row(model, key)).collect();
@@ -24,17 +23,16 @@ pub(crate) fn values(props: &PanelProps, model: &Model) -> Html {
         let on = (shown >> place) & 1 == 1;
         html! { <label {key} class="check"><input type="checkbox" data-testid={format!("row-{key}")} checked={on} onchange={props.handle.on(Panel::ToggleValue(place))} />{ words.get(key) }</label> }
     });
-    let boxes: Vec<Html> = boxes.collect();
     html! {
         <>
-            <div class="title">{ words.get("overview") }</div>
-            <div class="wide" tabindex="0" role="region" aria-label={words.get("overview")}>
+            <div class="title">{ words.get("tree-cluster") }</div>
+            <div class="wide" tabindex="0" role="region" aria-label={words.get("tree-cluster")}>
                 <table class="grid values">
-                    <thead><tr><th scope="col">{ words.get("tool-node") }</th>{ heads }</tr></thead>
+                    <thead><tr><th scope="col">{ words.get("tool-node") }</th>{ for heads }</tr></thead>
                     <tbody>{ rows }</tbody>
                 </table>
             </div>
-            <details><summary>{ words.get("values-rows") }</summary><div class="boxes">{ boxes }</div></details>
+            <details><summary>{ words.get("values-rows") }</summary><div class="boxes">{ for boxes }</div></details>
             { on_stage(props, model) }
             <p class="empty">{ words.get("inspect-none") }</p>
         </>
@@ -67,14 +65,12 @@ fn row(model: &Model, key: &'static str) -> Html {
 /// The choice of the value below each node on the stage.
 fn on_stage(props: &PanelProps, model: &Model) -> Html {
     let words = &model.words;
-    let handle = props.handle.clone();
-    let choose = Callback::from(move |event: Event| {
+    let choose = props.handle.listener(move |handle, event: Event| {
         if let Some((place, _)) = dom::choice(&event) {
             handle.act(Panel::ValueOnStage(place));
         }
     });
     let options = ["fact-none"].into_iter().chain(VALUES).enumerate();
     let options = options.map(|(place, key)| html! { <option {key} selected={model.panels.value_on_stage == place}>{ words.get(key) }</option> });
-    let options: Vec<Html> = options.collect();
-    html! { <label class="goals stage-value">{ words.get("values-stage") }<select data-testid="stage-value" onchange={choose}>{ options }</select></label> }
+    html! { <label class="goals stage-value">{ words.get("values-stage") }<select data-testid="stage-value" onchange={choose}>{ for options }</select></label> }
 }

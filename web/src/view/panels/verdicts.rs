@@ -34,7 +34,6 @@ pub(crate) fn Verdicts(props: &PanelProps) -> Html {
                 None if model.shown_dev().is_some() => html! {},
                 None => html! { <Strip ..strip /> },
             } }
-            <span class="grow"></span>
             { majority(&model.words, model.cluster(), &model.voters()) }
         </div>
     }
@@ -57,29 +56,16 @@ struct Promises {
 fn Strip(promises: &Promises) -> Html {
     let model = promises.handle.read();
     let words = &model.words;
-    let found = |invariant: Property| {
-        let mut broken = promises.broken.iter();
-        broken
-            .find(|(one, _)| *one == invariant)
-            .map(|(_, how)| how)
-    };
-    let holding = Property::ALL
-        .iter()
-        .copied()
-        .filter(|one| !one.needs_swarm())
-        .count()
-        - promises.broken.len();
+    let found = |invariant| Some(&promises.broken.iter().find(|it| it.0 == invariant)?.1);
+    let checked = Property::ALL.iter().filter(|it| !it.needs_swarm());
+    let holding = checked.count() - promises.broken.len();
     let summary = html! {
         <button class={classes!("verdict", "summary", promises.broken.is_empty().then_some("all-hold"))} data-testid="promises" aria-expanded={promises.all.to_string()} onclick={promises.handle.on(Ui::TogglePromises)}>
-            { icon(icon::TICK) }{ words.with(if promises.broken.is_empty() { "verdicts-all" } else { "verdicts-others" }, &[("n", (holding as u64).into())]) }
+            { icon(icon::TICK) }{ words.with(if promises.broken.is_empty() { "verdicts-all" } else { "verdicts-others" }, &args![n = holding as u64]) }
         </button>
     };
     // Broken invariants come first, because a narrow page shows only the first ones.
-    let mut all: Vec<_> = Property::ALL
-        .iter()
-        .copied()
-        .map(|invariant| (invariant, found(invariant)))
-        .collect();
+    let mut all = Vec::from_iter(Property::ALL.iter().map(|it| (*it, found(*it))));
     all.sort_by_key(|(_, broken)| broken.is_none());
     all.retain(|(_, broken)| promises.all || broken.is_some());
     let verdicts = all.into_iter().map(|(invariant, broken)| {
@@ -99,8 +85,7 @@ fn Strip(promises: &Promises) -> Html {
             </button>
         }
     });
-    let verdicts: Vec<Html> = verdicts.collect();
-    html! { <div class="all" role="group" aria-label={words.get("verdicts")}>{ verdicts }{ for promises.has_count.then_some(summary) }</div> }
+    html! { <div class="all" role="group" aria-label={words.get("verdicts")}>{ for verdicts }{ for promises.has_count.then_some(summary) }</div> }
 }
 
 /// Which of these voters reach each other, and how many more may fail.
@@ -109,20 +94,14 @@ pub(crate) fn majority(words: &Words, cluster: &dyn ClusterView, ids: &[NodeId])
     let up = ids.iter().filter(|id| together.contains(id)).count() as u64;
     let all = ids.len() as u64;
     let need = all / 2 + 1;
-    let numbers = [
-        ("up", up.into()),
-        ("all", all.into()),
-        ("need", need.into()),
-        ("spare", up.saturating_sub(need).into()),
-    ];
+    let numbers = args![up, all, need, spare = up.saturating_sub(need)];
     let key = if up < need { "quorum-lost" } else { "quorum" };
     let dots = ids
         .iter()
         .map(|id| html! { <i key={id.0} class={together.contains(id).then_some("up")}></i> });
-    let dots: Vec<Html> = dots.collect();
     html! {
         <span class={classes!("quorum", (up < need).then_some("lost"))} data-testid="quorum">
-            <span class="dots" aria-hidden="true">{ dots }</span>
+            <span class="dots" aria-hidden="true">{ for dots }</span>
             { words.with(key, &numbers) }
         </span>
     }

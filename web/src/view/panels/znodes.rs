@@ -28,13 +28,12 @@ pub(crate) fn Znodes(props: &PanelProps) -> Html {
             { chooser(props, &model, &words.get("znodes-as")) }
             { match model.cluster().tree(model.console.at) {
                 Some(applied) => tree(props, &model, applied),
-                None => html! { <p class="empty">{ words.with("znodes-down", &[("node", model.console.at.0.into())]) }</p> },
+                None => html! { <p class="empty">{ words.with("znodes-down", &args![node = model.console.at.0]) }</p> },
             } }
         </section>
     }
 }
 
-/// The buttons that choose a node.
 pub(crate) fn chooser(props: &PanelProps, model: &Model, name: &str) -> Html {
     let buttons = model.cluster().members().into_iter().map(|id| {
         let down = model.cluster().member(id).is_none();
@@ -71,21 +70,16 @@ fn tree(props: &PanelProps, model: &Model, applied: &Tree) -> Html {
                 // Each version is an element of its own, so that a change flashes.
                 <button key={stat.mzxid.0} class="fresh" data-testid={format!("znode:{path}")} aria-pressed={(model.panels.znode == path).to_string()} onclick={props.handle.on(Panel::Znode(path.to_owned()))}>
                     <span class="key">{ name.to_owned() }</span><span class="val">{ value }</span>{ for kind }
-                    { if stat.ephemeral_owner.0 == 0 { html! {} } else { html! { <span class="tag eph">{ words.with("znodes-session", &[("session", stat.ephemeral_owner.0.into())]) }</span> } } }
+                    { if stat.ephemeral_owner.0 == 0 { html! {} } else { html! { <span class="tag eph">{ words.with("clients-session", &args![session = stat.ephemeral_owner.0]) }</span> } } }
                     { if watches == 0 { html! {} } else { html! { <span class="tag watch" title={words.get("znodes-watches")}>{ icon(icon::BELL) }{ watches }</span> } } }
                 </button>
             </li>
         }
     });
-    let rows: Vec<Html> = rows.collect();
     let turn = |id: &'static str, path: &'static str, row: usize, disabled: bool| {
         html! { <button class="tiny" data-testid={id} aria-label={words.get(id)} title={words.get(id)} {disabled} onclick={props.handle.on(Panel::TreeFrom(row))}>{ icon(path) }</button> }
     };
-    let place = [
-        ("from", (from as u64 + 1).into()),
-        ("to", (to as u64).into()),
-        ("all", (all as u64).into()),
-    ];
+    let place = args![from = from as u64 + 1, to = to as u64, all = all as u64];
     html! {
         <>
             <div class="pages">
@@ -96,7 +90,7 @@ fn tree(props: &PanelProps, model: &Model, applied: &Tree) -> Html {
             </div>
             { state(props, model) }
             <div role="status" data-testid="news">{ news }</div>
-            <ul class="tree">{ rows }</ul>
+            <ul class="tree">{ for rows }</ul>
             { if all == 0 { html! { <p class="empty">{ words.get("znodes-none") }</p> } } else { html! {} } }
             { stat(props, model, tree) }
         </>
@@ -113,16 +107,16 @@ fn applied(model: &Model) -> u64 {
 fn state(props: &PanelProps, model: &Model) -> Html {
     let words = &model.words;
     let of = |held: &HeldTree| {
-        [
-            ("at", seconds(held.at.0).into()),
-            ("index", held.applied.into()),
-            ("node", held.node.0.into()),
+        args![
+            at = seconds(held.at.0),
+            index = held.applied,
+            node = held.node.0
         ]
     };
     let held = model.held();
     let text = match held {
         Some(held) => words.with("znodes-held", &of(held)),
-        None => words.with("znodes-applied", &[("index", applied(model).into())]),
+        None => words.with("znodes-applied", &args![index = applied(model)]),
     };
     let rests = model.panels.held.as_ref().filter(|_| held.is_none());
     let rests = rests.map(|held| {
@@ -166,10 +160,7 @@ fn news(
     if NAMED < paths.len() {
         names += ", \u{2026}";
     }
-    let arguments = [
-        ("n", Word::Count(paths.len() as u64)),
-        ("paths", names.into()),
-    ];
+    let arguments = args![n = Word::Count(paths.len() as u64), paths = names];
     Some(html! {
         <p class="quote news"><span>{ words.with(key, &arguments) }</span><button class="btn" data-testid="znodes-reveal" onclick={props.handle.on(Panel::Reveal(first))}>{ words.get("znodes-reveal") }</button></p>
     })
@@ -192,16 +183,15 @@ fn stat(props: &PanelProps, model: &Model, tree: &Tree) -> Html {
     let facts = command::stat_lines(&znode.stat()).into_iter().map(|(name, value)| {
         html! { <div key={name}><dt>{ name }</dt><dd key={value.clone()} class="changed">{ value }</dd></div> }
     });
-    let facts: Vec<Html> = facts.collect();
     html! {
         <>
-            <h3>{ words.with("znodes-stat", &[("path", model.panels.znode.as_str().into())]) }</h3>
+            <h3>{ words.with("znodes-stat", &args![path = model.panels.znode.as_str()]) }</h3>
             { match znode.data() {
                 Some(data) if !data.is_empty() => html! { <p class="quote mono">{ command::show(Some(data)) }</p> },
                 _ => html! {},
             } }
             <label class="field">{ words.get("znodes-set") }<input data-testid="znodes-set" autocomplete="off" spellcheck="false" onkeydown={enter} /></label>
-            <dl class="facts">{ facts }</dl>
+            <dl class="facts">{ for facts }</dl>
             { acl(words, tree.acl_of(znode)) }
             { delete(props, model) }
         </>
@@ -232,13 +222,12 @@ fn acl(words: &Words, list: Vec<Acl>) -> Html {
         let granted: Vec<String> = granted.map(|(_, key)| words.get(key)).collect();
         html! { <tr {key}><td>{ acl.scheme }</td><td>{ acl.id }</td><td>{ granted.join(", ") }</td></tr> }
     });
-    let rows: Vec<Html> = rows.collect();
     html! {
         <>
             <h3>{ words.get("acl") }</h3>
             <table class="grid acl" data-testid="acl">
                 <thead><tr><th scope="col">{ words.get("acl-scheme") }</th><th scope="col">{ words.get("acl-id") }</th><th scope="col">{ words.get("acl-may") }</th></tr></thead>
-                <tbody>{ rows }</tbody>
+                <tbody>{ for rows }</tbody>
             </table>
         </>
     }
@@ -260,9 +249,9 @@ fn delete(props: &PanelProps, model: &Model) -> Html {
         let ask = button("znodes-delete", "danger", choose(Some(path.clone())));
         return html! { <div class="row">{ ask }</div> };
     }
-    let arguments = [
-        ("n", Word::Count(tree.count_below(path) + 1)),
-        ("path", path.as_str().into()),
+    let arguments = args![
+        n = Word::Count(tree.count_below(path) + 1),
+        path = path.as_str()
     ];
     let line = format!("deleteall {}", quoted(path));
     html! {

@@ -23,7 +23,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
     });
     let marks = seating.seated.iter().map(|(guest, spot, has_card)| {
         let name = sentence::client_name(guest.id);
-        let mut label = words.with("stage-client", &[("client", name.clone().into())]);
+        let mut label = words.with("stage-client", &args![client = name.clone()]);
         let call = has_card.then(|| model.call_report(*guest)).flatten();
         if let Some(CallReport { call, verdict, .. }) = &call {
             label = format!("{label}: {call}, {verdict}");
@@ -46,7 +46,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
         .enumerate()
         .filter(|(_, count)| 0 < *count);
     let more = more.map(|(shore, count)| {
-        let label = words.with("stage-more", &[("n", Word::Count(count as u64))]);
+        let label = words.with("stage-more", &args![n = Word::Count(count as u64)]);
         html! {
             <g key={shore} data-testid="more-clients" role="img" aria-label={label.clone()} onclick={handle.on(Ui::Tab(Tab::Clients))}>
                 <title>{ label }</title>{ text("more", layout.beyond_seats(shore), format!("+{count}")) }
@@ -58,8 +58,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
 
 /// Lets the console talk through a client, where the console is in sight.
 fn select(handle: &ModelHandle, model: &Model, guest: Guest) -> Option<Callback<MouseEvent>> {
-    let handle = handle.clone();
-    let select = Callback::from(move |_| {
+    let select = handle.listener(move |handle, _| {
         handle.act(Client::Select(guest.id));
         handle.act(Ui::Tab(Tab::Clients));
     });
@@ -93,24 +92,16 @@ fn card(model: &Model, guest: Guest, name: &str, call: Option<CallReport>) -> Ht
         } => "card-via",
         _ => "card-no-connection",
     };
-    let result = call.map(
-        |CallReport {
-             call,
-             outcome,
-             verdict,
-             detail,
-         }| {
-            let class = class_of(&outcome);
-            html! {
-                <g class={classes!("result", class)}>
-                    { plate("tint", at(0.0, 32.0), at(176.0, 74.0), 9) }
-                    { text("small code", at(-77.0, 15.0), clipped(&call, 19)) }
-                    { text("verdict", at(-77.0, 38.0), clipped(&verdict, 18)) }
-                    { text("small", at(-77.0, 58.0), clipped(&detail, 22)) }
-                </g>
-            }
-        },
-    );
+    let result = call.map(|report| {
+        html! {
+            <g class={classes!("result", class_of(&report.outcome))}>
+                { plate("tint", at(0.0, 32.0), at(176.0, 74.0), 9) }
+                { text("small code", at(-77.0, 15.0), clipped(&report.call, 19)) }
+                { text("verdict", at(-77.0, 38.0), clipped(&report.verdict, 18)) }
+                { text("small", at(-77.0, 58.0), clipped(&report.detail, 22)) }
+            </g>
+        }
+    });
     let (middle, size) = match result {
         Some(_) => (at(0.0, 7.0), at(192.0, 140.0)),
         None => (at(0.0, -22.0), at(192.0, 82.0)),
@@ -120,8 +111,8 @@ fn card(model: &Model, guest: Guest, name: &str, call: Option<CallReport>) -> Ht
         <>
             { plate("lift", middle.plus(0.0, 3.0), size, 14) }{ plate("plate", middle, size, 14) }
             { badge(at(-66.0, top), 32.0, name) }
-            { text("strong", at(-40.0, top - 3.0), words.with("stage-client", &[("client", name.into())])) }
-            { text("small", at(-40.0, top + 15.0), words.with(via, &[("node", guest.home.0.into())])) }
+            { text("strong", at(-40.0, top - 3.0), words.with("stage-client", &args![client = name])) }
+            { text("small", at(-40.0, top + 15.0), words.with(via, &args![node = guest.home])) }
             { for result }
         </>
     }
@@ -132,7 +123,7 @@ fn chip(words: &Words, name: &str, call: Option<CallReport>, is_small: bool) -> 
         None => text(
             "small",
             at(-54.0, 5.0),
-            words.with("stage-client", &[("client", name.into())]),
+            words.with("stage-client", &args![client = name]),
         ),
         Some(CallReport {
             call,

@@ -71,11 +71,7 @@ fn Link(link: &LinkProps) -> Html {
         true => ("up", "stage-link-up"),
         false => ("cut", "stage-link-cut"),
     };
-    let names = [
-        ("from", link.from.0.into()),
-        ("to", link.to.0.into()),
-        ("state", words.get(name).into()),
-    ];
+    let names = args![from = link.from.0, to = link.to.0, state = words.get(name)];
     let label = words.with("stage-link", &names);
     // The cross is at the end that hears nothing, which tells the direction of a one-way cut.
     let cross = (!link.is_up).then(|| {

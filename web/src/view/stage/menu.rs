@@ -3,9 +3,9 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::ClientId;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Action, Client, Game, Intervene, Model, Ui};
-use wasm_bindgen::JsValue;
+use otterkeeper_web_model::view_state::Tab;
+
 use yew::prelude::*;
 
 use crate::browser::dom::{self, element};
@@ -17,6 +17,7 @@ const HEIGHT: f64 = 330.0;
 const GAP: f64 = 8.0;
 /// The minimum usable height of the menu, when it is below the otters.
 const LEAST: f64 = 120.0;
+const ITEMS: &str = "#menu > div > button, #menu summary, #menu [open] button";
 
 struct Entry {
     id: &'static str,
@@ -26,31 +27,32 @@ struct Entry {
     action: Action,
 }
 
+fn entry(
+    id: &'static str,
+    key: &'static str,
+    name: &'static str,
+    action: impl Into<Action>,
+) -> Entry {
+    Entry {
+        id,
+        key,
+        name,
+        action: action.into(),
+    }
+}
+
 pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
     let (words, node, client) = (&model.words, model.focus.menu, model.focus.client_menu);
     let (anchor, title, (mut first, mut rest)) = match (node, client) {
         (Some(id), _) => {
-            let role = model
-                .cluster()
-                .member(id)
-                .map(|it| sentence::role(words, it.role));
-            let role = role.unwrap_or_else(|| words.get("role-down"));
-            let title = words.with(
-                "menu-title",
-                &[("node", id.0.into()), ("role", role.into())],
-            );
+            let role = words.get(model.role_key(id));
+            let title = words.with("menu-title", &args![node = id, role]);
             (format!("node-{id}"), title, entries(model, id))
         }
         (None, Some(id)) => {
-            let title = words.with(
-                "stage-client",
-                &[("client", sentence::client_name(id).into())],
-            );
-            (
-                format!("card-{}", id.0),
-                title,
-                (client_entries(model, id), Vec::new()),
-            )
+            let title = words.with("stage-client", &args![client = id]);
+            let entries = (client_entries(model, id), Vec::new());
+            (format!("card-{}", id.0), title, entries)
         }
         (None, None) => return html! {},
     };
@@ -100,7 +102,7 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         .map_or_else(|| beside_card(&anchor), |id| place(model, id))
         .unzip();
     html! {
-        <div class={classes!("node-menu", class)} id="menu" role="dialog" tabindex="-1" aria-label={title.clone()} {style} onkeydown={|event| { move_focus(&event); }}>
+        <div class={classes!("node-menu", class)} id="menu" role="dialog" tabindex="-1" aria-label={title.clone()} {style} onkeydown={|event| { dom::move_focus(&event, ITEMS); }}>
             <h3>{ title.clone() }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
             <div role="menu" aria-label={title}>{ items }</div>
             { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary><div role="menu" aria-label={words.get("menu-more")}>{ for rest.into_iter().map(button) }</div></details> }) }
@@ -108,39 +110,10 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
     }
 }
 
-/// Moves through the items with the keys that would otherwise select another node, or seek.
-fn move_focus(event: &KeyboardEvent) -> Option<()> {
-    let items = "#menu > div > button, #menu summary, #menu [open] button";
-    let items = dom::document()?.query_selector_all(items).ok()?;
-    let last = items.length().checked_sub(1)?;
-    let focused = dom::focused().map(Into::into);
-    let place = (0..=last).find(|place| items.item(*place) == focused);
-    let next = match &*event.key() {
-        "ArrowDown" => place.filter(|it| *it < last).map_or(0, |it| it + 1),
-        "ArrowUp" => place.and_then(|it| it.checked_sub(1)).unwrap_or(last),
-        "Home" => 0,
-        "End" => last,
-        _ => return None,
-    };
-    dom::consume(event);
-    dom::call(&items.item(next)?.into(), "focus", &JsValue::UNDEFINED);
-    Some(())
-}
-
 fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {
-    let entry = |id, name, action| Entry {
-        id,
-        key: "",
-        name,
-        action,
-    };
     let view = model.cluster().clients().find(|it| it.id == id);
     let Some(view) = view else {
-        return vec![entry(
-            "restart",
-            "client-restart",
-            Client::Restart(id).into(),
-        )];
+        return vec![entry("restart", "", "client-restart", Client::Restart(id))];
     };
     let pause = if view.paused {
         "tool-resume"
@@ -153,9 +126,9 @@ fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {
         "client-cut-off"
     };
     vec![
-        entry("kill", "client-kill", Client::Kill(id).into()),
-        entry("pause", pause, Client::PauseOrResume(id).into()),
-        entry("isolate", cut, Client::CutOrHeal(id).into()),
+        entry("kill", "", "client-kill", Client::Kill(id)),
+        entry("pause", "", pause, Client::PauseOrResume(id)),
+        entry("isolate", "", cut, Client::CutOrHeal(id)),
     ]
 }
 
@@ -178,24 +151,14 @@ fn beside_card(id: &str) -> Option<(&'static str, String)> {
 /// What is done often, and what is done rarely.
 fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
     let cluster = model.cluster();
-    let entry = |id, key, name, action: Intervene| Entry {
-        id,
-        key,
-        name,
-        action: action.into(),
-    };
+
     let is_up = cluster.member(id).is_some();
     let isolate = match cluster.is_isolated(id) {
         true => "tool-rejoin",
         false => "tool-isolate",
     };
     let isolate = entry("isolate", "I", isolate, Intervene::IsolateOrRejoin);
-    let everything = Entry {
-        id: "inspect",
-        key: "",
-        name: "menu-inspect",
-        action: Ui::Tab(otterkeeper_web_model::view_state::Tab::Inspect).into(),
-    };
+    let everything = entry("inspect", "", "menu-inspect", Ui::Tab(Tab::Inspect));
     let wipe = entry("wipe", "", "tool-wipe", Intervene::Wipe);
     if !is_up {
         let restart = entry("restart", "K", "tool-restart", Intervene::Restart);

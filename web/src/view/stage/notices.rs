@@ -35,7 +35,7 @@ pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
     let (words, bug) = (&model.words, model.planted()?);
     Some(html! {
         <p class="planted" data-testid="planted">
-            <b>{ words.with("planted", &[("bug", bug.name().into())]) }</b>
+            <b>{ words.with("planted", &args![bug = bug.name()]) }</b>
             <button data-testid="planted-leave" onclick={handle.on(Learn::StartOver)}>{ words.get("planted-leave") }</button>
         </p>
     })
@@ -70,19 +70,18 @@ fn recorded_line(model: &Model) -> Option<Html> {
     let date = String::from(date).replace('T', " ");
     let date = date.split('.').next().unwrap_or_default();
     let count = Word::Count(*members as u64);
-    let what = (model.words).with("recorded", &[("date", date.into()), ("n", count)]);
+    let what = (model.words).with("recorded", &args![date, n = count]);
     Some(html! { <p class="hint" data-testid="recorded"><span>{ what }</span></p> })
 }
 
 /// The field for a note that goes with the link.
 fn note_field(handle: &ModelHandle, model: &Model) -> Html {
     let words = &model.words;
-    let held = handle.clone();
-    let enter = Callback::from(move |event: KeyboardEvent| {
+    let enter = handle.listener(move |held, event: KeyboardEvent| {
         if event.key() == "Enter" {
             let note = dom::input(&event).filter(|text| !text.trim().is_empty());
             held.act(Ui::Note(note));
-            share::share(&held);
+            share::share(held);
         }
     });
     html! { <Field name="note-field" class="note-field" label={words.get("note-field")} value={model.origin.note.clone().unwrap_or_default()} onkeydown={enter} /> }
@@ -115,14 +114,13 @@ pub(crate) fn notice(handle: &ModelHandle, model: &Model) -> Html {
             } else {
                 "notice-differs-core"
             };
-            let hashes = [("theirs", hash(theirs).into()), ("ours", hash(ours).into())];
+            let hashes = args![theirs = hash(theirs), ours = hash(ours)];
             words.with(key, &hashes)
         }
         Notice::BadLink(error) => words.get(error.key()),
-        Notice::Replaying(part) => words.with(
-            "notice-replaying",
-            &[("percent", (u64::from(*part) / 10).into())],
-        ),
+        Notice::Replaying(part) => {
+            words.with("notice-replaying", &args![percent = u64::from(*part) / 10])
+        }
         Notice::Copied if model.course.lesson.is_some() => words.get("notice-copied-screen"),
         Notice::Copied if model.course.attempt.is_some() => words.get("notice-copied-moves"),
         Notice::Copied => words.get("notice-copied"),
@@ -131,9 +129,7 @@ pub(crate) fn notice(handle: &ModelHandle, model: &Model) -> Html {
         Notice::Link(link) => link.clone(),
         Notice::NotReached => words.get("notice-not-reached"),
         Notice::Promise(promise) => sentence::promise(words, *promise),
-        Notice::Working(part) => {
-            words.with("notice-working", &[("percent", u64::from(*part).into())])
-        }
+        Notice::Working(part) => words.with("notice-working", &args![percent = u64::from(*part)]),
     };
     let bad = matches!(
         notice,

@@ -8,12 +8,14 @@ use otterkeeper_web_model::derived::values::{VALUES, value};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::message::shape::{self, Shape};
+use otterkeeper_web_model::sentence::role_name;
 use otterkeeper_web_model::state::{Intervene, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
+use super::opens_menu;
 use super::text::{clipped, plate, text};
-use crate::browser::dom;
+
 use crate::model_handle::ModelHandle;
 use crate::view::widgets::term::term_class;
 
@@ -28,6 +30,8 @@ pub(super) struct OtterProps {
     spot: Point,
     /// The role that decides the look, also while the node is frozen: `down` if it does not run.
     form: &'static str,
+    /// The key of the word for what it is now.
+    role: &'static str,
     is_frozen: bool,
     /// Whether it leads a term that is over.
     is_outdated: bool,
@@ -96,6 +100,7 @@ impl OtterProps {
             id,
             spot,
             form: member.map_or("down", |member| form(member.role)),
+            role: model.role_key(id),
             is_frozen: member.is_some() && cluster.is_paused(id),
             is_outdated: model.is_old_leader(id),
             term: member.map_or(stored_term, |member| member.term.0),
@@ -124,29 +129,11 @@ impl OtterProps {
             lang: model.words.lang,
         }
     }
-
-    /// The key of the word for what it is now.
-    fn role(&self) -> &'static str {
-        match self.form {
-            "down" => "role-down",
-            _ if self.is_frozen => "role-paused",
-            _ if self.is_outdated => "role-old-leader",
-            "leader" => "role-leader",
-            "candidate" => "role-candidate",
-            "pre-candidate" => "role-pre-candidate",
-            _ => "role-follower",
-        }
-    }
 }
 
 /// The role as tests and the style sheet know it.
-pub(crate) const fn form(role: Role) -> &'static str {
-    match role {
-        Role::Follower => "follower",
-        Role::PreCandidate => "pre-candidate",
-        Role::Candidate => "candidate",
-        Role::Leader => "leader",
-    }
+pub(crate) fn form(role: Role) -> &'static str {
+    role_name(role).trim_start_matches("role-")
 }
 
 /// The class that gives a node its colour.
@@ -171,8 +158,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
         otter.is_marked.then_some("moment"),
         otter.is_dragged.then_some("dragged")
     );
-    let handle = otter.handle.clone();
-    let onclick = Callback::from(move |event: MouseEvent| {
+    let onclick = otter.handle.listener(move |handle, event: MouseEvent| {
         event.prevent_default();
         handle.act(if event.shift_key() {
             Ui::SelectAlso(id)
@@ -180,13 +166,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
             Ui::Menu(Some(id))
         });
     });
-    let handle = otter.handle.clone();
-    let onkeydown = Callback::from(move |event: KeyboardEvent| {
-        if event.key() == "Enter" {
-            handle.act(Ui::Menu(Some(id)));
-            dom::focus_later("menu");
-        }
-    });
+    let onkeydown = opens_menu(&otter.handle, Ui::Menu(Some(id)));
     let hint = if model.shows_live() {
         "live-node-what"
     } else {
@@ -252,15 +232,15 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         }
         Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
     };
-    let role = otter.role();
+    let role = otter.role;
     let state = (otter.form != "down").then(|| match otter.is_small || !otter.has_tag {
         true => format!("t{}", otter.term),
-        false => words.with("otter-term", &[("term", otter.term.into())]),
+        false => words.with("term", &args![term = otter.term]),
     });
     // Most otters are followers, so that word is the one to go.
     let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
     let tag = if otter.has_tag {
-        let name = html! { <><tspan class="strong">{ words.with("otter-name", &[("node", otter.id.0.into())]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
+        let name = html! { <><tspan class="strong">{ words.with("otter-name", &args![node = otter.id.0]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
         html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
     } else {
         let term = state.map(|it| format!(" \u{b7} {it}")).unwrap_or_default();
@@ -297,18 +277,17 @@ fn restart(words: &Words, otter: &OtterProps) -> Html {
     }
 }
 
-/// The label for screen readers.
 fn name(words: &Words, otter: &OtterProps) -> String {
     let key = match (otter.form, &otter.held) {
         ("down", _) => "stage-node-down",
         (_, Some(_)) => "stage-node-holds",
         (_, None) => "stage-node",
     };
-    let names = [
-        ("node", otter.id.0.into()),
-        ("role", words.get(otter.role()).into()),
-        ("term", otter.term.into()),
-        ("value", otter.held.clone().unwrap_or_default().into()),
+    let names = args![
+        node = otter.id.0,
+        role = words.get(otter.role),
+        term = otter.term,
+        value = otter.held.clone().unwrap_or_default()
     ];
     let said = otter.said.iter().map(|said| format!(", {said}"));
     words.with(key, &names) + &said.collect::<String>()

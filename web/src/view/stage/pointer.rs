@@ -126,10 +126,7 @@ fn point(size: Point, event: &PointerEvent) -> Option<Point> {
 }
 
 fn draw(points: &[Point]) {
-    let points: Vec<String> = points
-        .iter()
-        .map(|point| format!("{:.1} {:.1}", point.x, point.y))
-        .collect();
+    let points = Vec::from_iter(points.iter().map(|it| it.pair()));
     let path = match points.is_empty() {
         true => String::new(),
         false => format!("M{}", points.join("L")),

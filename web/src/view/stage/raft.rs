@@ -145,10 +145,7 @@ fn label(model: &Model, island: &Island, layout: &Layout) -> Html {
         up,
         all,
     } = model.island_label(&island.nodes);
-    let count = words.with(
-        "island-count",
-        &[("up", (up as u64).into()), ("all", (all as u64).into())],
-    );
+    let count = words.with("island-count", &args![up = up as u64, all = all as u64]);
     let has_room = (190.0 + 14.0 * all as f64) * growth <= island.size.x;
     let dots = has_room.then(|| "\u{25cf}".repeat(up) + &"\u{25cb}".repeat(all.saturating_sub(up)));
     let top = island.middle.plus(

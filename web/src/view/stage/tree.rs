@@ -14,8 +14,7 @@ use yew::prelude::*;
 use super::otter::{form, head, hue};
 use super::raft::{Logs, waves};
 use super::text::{clipped, plate, text};
-use super::{least_text, messages, view_box};
-use crate::browser::dom;
+use super::{least_text, messages, opens_menu, view_box};
 use crate::model_handle::{ModelHandle, PanelProps};
 
 #[component]
@@ -138,14 +137,9 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
         let member = cluster.member(*id);
         let role = member.map_or("down", |member| form(member.role));
         let spot = at(x(place), 2.0);
-        let label = words.with("otter-name", &[("node", id.0.into())]);
-        let (held, id) = (handle.clone(), *id);
-        let onkeydown = Callback::from(move |event: KeyboardEvent| {
-            if event.key() == "Enter" {
-                held.act(Ui::Menu(Some(id)));
-                dom::focus_later("menu");
-            }
-        });
+        let label = words.with("otter-name", &args![node = id]);
+        let id = *id;
+        let onkeydown = opens_menu(handle, Ui::Menu(Some(id)));
         html! {
             <g key={id.0} class={classes!("node", "little", hue(member), cluster.is_isolated(id).then_some("adrift"))} transform={format!("{} scale({:.2})", spot.translate(), apart / 84.0)}>
                 <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={role} data-term={member.map(|it| it.term.0.to_string())} tabindex="0" role="button" aria-label={label} onclick={handle.on(Ui::Menu(Some(id)))} {onkeydown}>

@@ -13,8 +13,7 @@ pub(crate) fn filter<A: Into<Action> + 'static>(
     value: &str,
     act: fn(String) -> A,
 ) -> Html {
-    let handle = props.handle.clone();
-    let input = Callback::from(move |event: InputEvent| {
+    let input = props.handle.listener(move |handle, event: InputEvent| {
         if let Some(text) = dom::input(&event) {
             handle.act(act(text));
         }

@@ -31,7 +31,6 @@ pub(crate) fn tabs(
             <button key={tab.id} id={tab.id} role="tab" class={tab.is_narrow.then_some("narrow-only")} tabindex={stop} aria-selected={(place == chosen).to_string()} data-testid={tab.id} {onclick}>{ tab.name }</button>
         }
     });
-    let buttons: Vec<Html> = buttons.collect();
     let choose = choose.clone();
     let keys = Callback::from(move |event: KeyboardEvent| {
         let here = there.iter().position(|(place, _)| *place == chosen);
@@ -48,5 +47,5 @@ pub(crate) fn tabs(
         choose.emit(place);
         dom::focus_later(id);
     });
-    html! { <div class="tabs" role="tablist" onkeydown={keys}>{ buttons }</div> }
+    html! { <div class="tabs" role="tablist" onkeydown={keys}>{ for buttons }</div> }
 }

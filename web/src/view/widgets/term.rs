@@ -6,5 +6,5 @@ use yew::prelude::*;
 
 /// The name of a term in its colour.
 pub(crate) fn term_chip(words: &Words, term: u64) -> Html {
-    html! { <span class={classes!("chip", term_class(term))}>{ words.with("term", &[("term", term.into())]) }</span> }
+    html! { <span class={classes!("chip", term_class(term))}>{ words.with("term", &args![term]) }</span> }
 }

@@ -6,7 +6,6 @@ use otterkeeper_sim::service::path;
 
 use super::quota::Part;
 
-/// What a request is for.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Purpose {
     /// Children of this path, after this name.

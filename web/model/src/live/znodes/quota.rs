@@ -8,7 +8,6 @@ use otterkeeper_sim::service::quota::{Limits, Usage, limits_path, stats_path};
 
 use crate::command::create;
 
-/// What is known of a quota.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Quota {
     /// The limits, and the version of the znode that holds them.

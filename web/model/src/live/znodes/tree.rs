@@ -7,7 +7,6 @@ use otterkeeper_sim::service::path;
 
 use super::ask::{Ask, Purpose, join, lineage};
 
-/// Children on a page.
 const PAGE: usize = 100;
 /// The most children that one request reads again.
 const READ_AGAIN: usize = 1_000;
@@ -39,7 +38,6 @@ impl Children {
     }
 }
 
-/// A row of the tree.
 pub enum Row {
     Znode(Node),
     /// More children of `parent` follow after the name `after`.

@@ -100,7 +100,7 @@ fn a_press_during_a_handover_hits_the_next_holder() {
                     .any(|it| it.id == name && it.is_possible)
             );
             press(model, name);
-            model.seek(model.run.now() + Span::from_ms(10_000));
+            model.pass(10_000);
             assert!(model.headline().text.contains(point), "{scene} {events}");
         }
     }
@@ -112,26 +112,46 @@ fn the_tree_stands_still_and_no_message_covers_it() {
         for aspect in [Aspect::Wide, Aspect::Tall] {
             let model = &mut opened(scene.name());
             model.stage.aspect = aspect;
-            let frame = |it: &Model| {
-                let layout = it.tree_layout().0;
-                (
-                    layout.size,
-                    ["/queue/taken", "/servers", "/lock"].map(|it| layout.znode(it)),
-                )
-            };
-            let first = frame(model);
+            let mut before = model.tree_layout().0;
             for count in 0..120 {
                 if count % 30 == 5 {
                     follow_suggestion(model);
                 }
                 model.frame(100.0);
-                assert_eq!(frame(model), first, "{}", scene.name());
                 let layout = model.tree_layout().0;
+                assert_eq!(layout.size, before.size, "{}", scene.name());
+                for old in before.boxes.iter().filter(|it| !it.path.is_empty()) {
+                    let mut same = layout.boxes.iter().filter(|it| it.path == old.path);
+                    assert!(same.all(|it| it.middle == old.middle), "{}", old.path);
+                }
                 for parcel in model.parcels().iter().filter(|it| !it.text.is_empty()) {
                     let label = (parcel.spot, pill(&parcel.text, 1.0));
                     let mut boxes = layout.boxes.iter();
                     assert!(!boxes.any(|it| overlap(label, (it.middle, layout.box_size))));
                 }
+                before = layout;
+            }
+        }
+    }
+}
+
+#[test]
+fn every_headline_stays_long_enough_to_be_read() {
+    for scene in boards::scenes() {
+        let model = &mut opened(scene.name());
+        for _ in 0..4 {
+            follow_suggestion(model);
+            let frames = (0..120).map(|_| {
+                let text = model.headline().text;
+                model.frame(100.0);
+                text
+            });
+            let frames = Vec::from_iter(frames);
+            let lines = Vec::from_iter(frames.chunk_by(String::eq));
+            // The first may have been there before the press, and the last stays.
+            for shown in lines.iter().take(lines.len() - 1).skip(1) {
+                let words = shown[0].split(' ').count();
+                assert!(shown.len() >= 3 * words, "{shown:?}");
             }
         }
     }
@@ -217,7 +237,7 @@ fn the_lock_passes_round_and_a_stale_token_is_rejected() {
         (storage.value, storage.write.unwrap().0),
         (value, News::Rejected)
     );
-    model.seek(model.run.now() + Span::from_ms(20_000));
+    model.pass(20_000);
     assert_eq!(model.storages().remove(0).write.unwrap().0, News::Rejected);
 }
 
@@ -232,7 +252,7 @@ fn every_application_keeps_its_sessions_when_nodes_die() {
         model.update(Intervene::Kill);
         model.update(Intervene::KillLeader);
         tells(model, &["Node 5 is down", "took over the cluster"]);
-        model.seek(model.run.now() + Span::from_ms(10_000));
+        model.pass(10_000);
         assert_eq!(sessions(model), before, "{}", scene.name());
     }
 }
@@ -306,7 +326,7 @@ fn an_action_after_a_full_rewind_keeps_the_application() {
 fn the_console_shows_the_visitors_commands_and_not_the_applications() {
     let model = &mut opened("queue");
     model.update(Ui::ClientMenu(A));
-    model.update(Client::Command("ls /".into()));
+    model.type_in("ls /");
     model.seek(Span::from_ms(20_000));
     let mut clients = Vec::from_iter(model.console_lines().iter().filter_map(|it| it.client));
     clients.dedup();

@@ -3,7 +3,7 @@
 use super::attempt::{Attempt, SOLUTION};
 use super::*;
 use crate::i18n::Lang;
-use crate::state::{Client, Intervene, Travel, Ui};
+use crate::state::{Intervene, Travel, Ui};
 
 fn attempt(model: &Model) -> &Attempt {
     model.course.attempt.as_ref().unwrap()
@@ -124,7 +124,7 @@ fn a_challenge_allows_only_its_own_moves() {
     model.update(Ui::Menu(Some(NodeId(4))));
     model.update(Intervene::TransferLeadership);
     model.update(Intervene::KillOrRestart);
-    model.update(Client::Command("transfer 1 to 4".into()));
+    model.type_in("transfer 1 to 4");
     model.update(Travel::TogglePlay);
     model.update(Game::Press("isolate-4".into()));
     watch(&mut model, 10);

@@ -42,14 +42,14 @@ impl Model {
             .or_else(|| self.consequence())
             .or_else(|| journal.find_map(|it| self.happening(it)))?;
         let detail = match latest.key {
-            "app-killed" | "app-frozen" | "app-cut" => "app-silent-why".into(),
+            "app-killed" | "app-frozen" | "app-cut" | "app-expired" => "app-silent-why".into(),
             "app-master" if self.has_frozen_master() => "app-two-masters".into(),
-            key @ ("app-expired" | "app-elected" | "app-believes") => format!("{key}-what"),
+            key @ ("app-elected" | "app-believes") => format!("{key}-what"),
             key if POINTS.contains(&key) && self.is_touched() => format!("{key}-what"),
             _ if next == "heal" => "app-try-heal".into(),
             _ => format!("move-{next}-what"),
         };
-        let names = [("who", latest.who.into()), ("what", latest.what.into())];
+        let names = args![who = latest.who, what = latest.what];
         Some((self.words.with(latest.key, &names), self.words.get(&detail)))
     }
 

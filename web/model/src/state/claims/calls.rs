@@ -1,13 +1,14 @@
 //! What a client's card says about its last call.
 
+use otterkeeper_sim::request::Error;
 use otterkeeper_sim::sim::{Call, CallEnd};
 
+use crate::command::error_name;
 use crate::state::{Guest, Model, Outcome};
 
 pub struct CallReport {
     pub call: String,
     pub outcome: Outcome,
-    /// The outcome in words.
     pub verdict: String,
     /// Where a write is stored, or the code of an error.
     pub detail: String,
@@ -21,17 +22,17 @@ impl Model {
             Outcome::Waiting => words.get("card-waiting"),
             Outcome::Accepted => words.get("card-accepted"),
             Outcome::Unknown => words.get("card-unknown"),
-            Outcome::Read(value) => words.with("card-read", &[("value", value.as_str().into())]),
-            Outcome::Refused(code) => words.get(match *code {
-                "NOTREADONLY" => "card-read-only",
-                "BADVERSION" => "card-bad-version",
-                "NODEEXISTS" => "card-exists",
-                "NONODE" => "card-missing",
+            Outcome::Read(value) => words.with("card-read", &args![value]),
+            Outcome::Refused(error) => words.get(match error {
+                Error::NotReadOnly => "card-read-only",
+                Error::BadVersion => "card-bad-version",
+                Error::NodeExists => "card-exists",
+                Error::NoNode => "card-missing",
                 _ => "card-refused",
             }),
         };
         let detail = match &outcome {
-            Outcome::Refused(code) => (*code).to_owned(),
+            Outcome::Refused(error) => error_name(*error),
             _ => self.whereabouts(guest, &call, &outcome).unwrap_or_default(),
         };
         Some(CallReport {
@@ -66,9 +67,6 @@ impl Model {
             _ => return None,
         };
         let all = self.cluster().members().len() as u64;
-        Some(
-            self.words
-                .with(key, &[("n", write.count.into()), ("all", all.into())]),
-        )
+        Some(self.words.with(key, &args![n = write.count, all]))
     }
 }

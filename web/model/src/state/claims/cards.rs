@@ -5,12 +5,12 @@ use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::cluster_view::RecipeView;
 use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
 use otterkeeper_sim::request::{EventKind, WatchEvent};
-use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, SimAction, Store};
+use otterkeeper_sim::sim::{ClientEvent, ClientId, SimAction, Store};
 
 use crate::clusters::WORKLOAD;
 use crate::layout::tree::{TreeLayout, short};
 use crate::sentence::{client_name, stored_name};
-use crate::state::{Guest, Model, Outcome};
+use crate::state::{Guest, Model, Outcome, client_event};
 
 /// How many clients and storages have room.
 const CLIENTS: usize = 6;
@@ -84,13 +84,9 @@ impl Model {
         // A claim that has ended would look like the one that replaces it.
         deleted.retain(|it| places.is_empty() || !it.path().starts_with("/queue/"));
         let cards = guests.len() + self.stores().len();
-        let layout = TreeLayout::new(
-            self.newest_tree(),
-            &deleted,
-            places,
-            cards,
-            self.stage.aspect,
-        );
+        let (tree, mut boxes) = (self.newest_tree(), self.stage.boxes.borrow_mut());
+        let layout = TreeLayout::new(tree, &deleted, places, &boxes, cards, self.stage.aspect);
+        boxes.clone_from(&layout.boxes);
         (layout, guests)
     }
 
@@ -148,14 +144,17 @@ impl Model {
         };
         // A rejected write stays in sight for as long as the headline tells of it.
         let rejected = kept.iter().filter(|it| {
-            matches!(&it.what, EventDetail::Client { event, .. }
-                if matches!(event, ClientEvent::Stored { refused: Some(_), .. }))
+            let event = client_event(&it.what).map(|it| it.1);
+            matches!(
+                event,
+                Some(ClientEvent::Stored {
+                    refused: Some(_),
+                    ..
+                })
+            )
         });
         let events = recent.iter().chain(rejected).rev();
-        events.filter_map(|event| match &event.what {
-            EventDetail::Client { client, event } => Some((*client, event)),
-            _ => None,
-        })
+        events.filter_map(|event| client_event(&event.what))
     }
 
     /// The notification that a client's card keeps: the first, which the others follow from.
@@ -175,7 +174,7 @@ impl Model {
             EventKind::NodeDataChanged | EventKind::NodeChildrenChanged => "notified-changed",
         };
         self.words
-            .with(key, &[("name", self.znode_name(&event.path).into())])
+            .with(key, &args![name = self.znode_name(&event.path)])
     }
 
     pub fn card(&self, guest: Guest) -> Card {
@@ -234,7 +233,7 @@ impl Model {
         let session = match left {
             Some((left, _)) => {
                 let seconds = format!("{}.{}", left.as_ms() / 1_000, left.as_ms() / 100 % 10);
-                words.with("card-session", &[("left", seconds.into())])
+                words.with("card-session", &args![left = seconds])
             }
             None if has_expired => words.get("card-expired"),
             None => String::new(),
@@ -244,10 +243,7 @@ impl Model {
         } else {
             "stage-client"
         };
-        let names = [
-            ("client", client_name(guest.id).into()),
-            ("node", guest.home.0.into()),
-        ];
+        let names = args![client = guest.id, node = guest.home];
         let refusal = report.filter(|it| matches!(it.outcome, Outcome::Refused(_)));
         let notified = self.notification(guest.id);
         let notified = notified.map(|it| (News::Notified, self.notification_text(it)));
@@ -306,10 +302,7 @@ impl Model {
             .into_iter()
             .reduce(|all, name| format!("{all} {name}"));
         let who = who.unwrap_or_else(|| "\u{2013}".into());
-        Some(
-            self.words
-                .with(key, &[("who", who.into()), ("what", input.into())]),
-        )
+        Some(self.words.with(key, &args![who, what = input]))
     }
 
     fn stores(&self) -> Vec<(&str, Option<&Store>)> {
@@ -334,10 +327,7 @@ impl Model {
             let value = store
                 .and_then(|it| it.value.as_ref())
                 .map(|(client, value)| {
-                    let names = [
-                        ("value", value.as_str().into()),
-                        ("client", client_name(*client).into()),
-                    ];
+                    let names = args![value, client];
                     words.with("store-value", &names)
                 });
             let highest = store.map_or(0, |it| it.greatest().0);
@@ -357,13 +347,13 @@ impl Model {
                         Some(_) => (News::Rejected, "card-stale-token"),
                         None => (News::Accepted, "card-accepted"),
                     };
-                    Some((news, words.with(key, &[("token", token.0.into())])))
+                    Some((news, words.with(key, &args![token = token.0])))
                 }
                 _ => None,
             });
             Storage {
                 value: value.unwrap_or_else(|| words.get("card-empty")),
-                fence: words.with(fence, &[("token", highest.into())]),
+                fence: words.with(fence, &args![token = highest]),
                 write,
             }
         };

@@ -3,12 +3,11 @@
 use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::cluster_view::{ClusterView, leader};
-use otterkeeper_sim::node::Note;
+
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role, RoleReason};
-use otterkeeper_sim::sim::EventDetail;
 
 use crate::state::observed::majority::islands;
-use crate::state::{Model, together};
+use crate::state::{Model, raft_note, together};
 
 /// How many terms without a winner are told step by step.
 const TERMS: u64 = 2;
@@ -62,11 +61,7 @@ impl Model {
         let ballot = Ballot::of(sim, self.voters().len())?;
         let mut newest = None;
         for event in self.run.journal().iter().rev() {
-            let EventDetail::Note {
-                note: Note::Raft(RaftNote::Role { role, term, why }),
-                ..
-            } = event.what
-            else {
+            let Some((_, &RaftNote::Role { role, term, why })) = raft_note(&event.what) else {
                 continue;
             };
             match role {
@@ -88,7 +83,7 @@ impl Model {
             Ballot::Rivals(term) => ("news-rivals", 0, term.0),
             Ballot::Tie(_) => ("news-tie-why", 0, 0),
         };
-        let numbers = [("node", node.into()), ("term", term.into())];
+        let numbers = args![node, term];
         self.words.with(key, &numbers)
     }
 

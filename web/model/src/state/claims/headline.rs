@@ -11,7 +11,6 @@ use crate::sentence;
 use crate::state::observed::majority::reached_by;
 use crate::state::{Chronicle, Deed, Model, Outcome, together};
 
-/// One of the four actions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Move {
     Kill,
@@ -25,7 +24,6 @@ pub struct Headline {
     /// The node that the text names.
     pub node: Option<NodeId>,
     pub detail: String,
-    /// The best next move.
     pub next: Option<Move>,
     /// Whether this is a good moment to start the lessons.
     pub invites: bool,
@@ -44,6 +42,24 @@ impl Model {
         let newest = || Some(cluster.member(self.leader()?)?.term);
         let member = cluster.member(id);
         member.is_some_and(|it| it.role == Role::Leader && Some(it.term) < newest())
+    }
+
+    /// Whether a run with PreVote shows it, as only lessons and all panels do.
+    pub(crate) fn shows_pre_vote(&self) -> bool {
+        self.ui.more || self.course.learning
+    }
+
+    /// The key of the word for what a node is now.
+    pub fn role_key(&self, id: NodeId) -> &'static str {
+        match self.cluster().member(id).map(|it| it.role) {
+            None => "role-down",
+            Some(_) if self.cluster().is_paused(id) => "role-paused",
+            Some(_) if self.is_old_leader(id) => "role-old-leader",
+            Some(Role::PreCandidate) if self.is_simulated() && !self.shows_pre_vote() => {
+                "role-follower"
+            }
+            Some(role) => sentence::role_name(role),
+        }
     }
 
     /// Has time stop at two leaders if this moment lies in a split with a write on each side,
@@ -93,14 +109,11 @@ impl Model {
             invites: false,
         };
         if let Some(guarantee) = self.broken_guarantee() {
-            let names = [
-                ("name", sentence::guarantee(words, guarantee).into()),
-                ("promise", sentence::promise(words, guarantee).into()),
-            ];
-            return plain(
-                words.with("news-broken", &names),
-                words.with("news-broken-what", &names),
-            );
+            let name = sentence::guarantee(words, guarantee);
+            let names = args![name, promise = sentence::promise(words, guarantee)];
+            let [text, detail] =
+                ["news-broken", "news-broken-what"].map(|it| words.with(it, &names));
+            return plain(text, detail);
         }
         let is_led = self
             .leader()
@@ -108,6 +121,7 @@ impl Model {
         if !self.shows_tree() || !is_led {
             return self.headline_of_raft();
         }
+
         let news = self.application_news();
         let (text, detail) = news.unwrap_or_else(|| {
             let has_killed = self.tree_layout().1.iter().any(|guest| guest.is_gone);
@@ -118,14 +132,12 @@ impl Model {
             };
             (words.get("news-tree"), words.get(advice))
         });
-        plain(
-            text,
-            if self.playback.playing {
-                detail
-            } else {
-                words.get("news-paused")
-            },
-        )
+        if !self.playback.playing {
+            return plain(text, words.get("news-paused"));
+        }
+        let held = |(shown, left): &(String, f64)| (*left > 0.0).then(|| shown.clone());
+        let [old_text, old_detail] = self.playback.shown.each_ref().map(held);
+        plain(old_text.unwrap_or(text), old_detail.unwrap_or(detail))
     }
 
     fn headline_of_raft(&self) -> Headline {
@@ -148,7 +160,8 @@ impl Model {
             true => Move::Write,
             false => Move::Heal,
         };
-        let ballot = self.ballot();
+        // The tree has no rings for these sentences to point at.
+        let ballot = self.ballot().filter(|_| !self.shows_tree());
         let (key, node, detail, next) = match leader {
             _ if all == 0 => ("news-connecting", None, "", None),
             _ if cheat.is_some() => ("news-cheats", cheat, "news-cheats-why", Some(in_split)),
@@ -170,12 +183,12 @@ impl Model {
             Some(_) if is_split => ("news-majority", leader, "news-minority", Some(in_split)),
             Some(id) => return self.calm_headline(id, &chronicle),
         };
-        let numbers = [
-            ("node", node.map_or(0, |id| id.0).into()),
-            ("old", old.map_or(0, |id| id.0).into()),
-            ("up", (reach.len() as u64).into()),
-            ("all", (all as u64).into()),
-            ("need", (all as u64 / 2 + 1).into()),
+        let numbers = args![
+            node = node.map_or(0, |id| id.0),
+            old = old.map_or(0, |id| id.0),
+            up = reach.len() as u64,
+            all = all as u64,
+            need = all as u64 / 2 + 1
         ];
         let stands_still = !self.playback.playing
             && self.shown_dev().is_none()
@@ -258,15 +271,15 @@ impl Model {
             None => (key, detail, kept.unwrap_or_default()),
         };
         let (lost, gap) = measured.unwrap_or_default();
-        let words = [
-            ("node", leader.0.into()),
-            ("all", (voters.len() as u64).into()),
-            ("need", (voters.len() as u64 / 2 + 1).into()),
-            ("term", election.map_or(0, |it| it.term.0).into()),
-            ("ms", took.unwrap_or_default().into()),
-            ("gap", gap.unwrap_or_default().into()),
-            ("lost", Word::Count(lost)),
-            ("value", value.into()),
+        let words = args![
+            node = leader,
+            all = voters.len() as u64,
+            need = voters.len() as u64 / 2 + 1,
+            term = election.map_or(0, |it| it.term.0),
+            ms = took.unwrap_or_default(),
+            gap = gap.unwrap_or_default(),
+            lost = Word::Count(lost),
+            value
         ];
         Headline {
             text: self.words.with(key, &words),

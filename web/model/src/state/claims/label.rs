@@ -81,6 +81,7 @@ fn of_raft(model: &Model, from: End, message: &Raft) -> Option<(String, Option<T
             let value = of_entry(model, entry)?;
             return Some((format!("{YES} {value}"), Some(entry.id.term)));
         }
+        Raft::PreVote { .. } | Raft::PreVoteReply { .. } if !model.shows_pre_vote() => return None,
         Raft::PreVote { .. } => "says-pre-vote",
         Raft::PreVoteReply { granted: true, .. } => "says-could-win",
         Raft::Vote { .. } => "says-vote",

@@ -161,17 +161,19 @@ impl Model {
                 .iter()
                 .filter_map(move |id| self.entry(*id, Index(index)))
         };
-        // Where the logs part, or parted until a node discarded its entries.
+
         let differs = |index: &u64| {
             entries(*index)
                 .zip(entries(*index).skip(1))
                 .any(|(a, b)| a.id != b.id)
         };
-        let conflict = tail.clone().find(differs).or(lost.filter(|it| *it <= last));
-        let listed = tail.rev().filter(|index| {
-            Some(*index) != conflict && entries(*index).any(|it| self.is_listed(it))
-        });
-        let wanted = conflict.into_iter().chain(listed);
+        let conflict = tail.clone().find(differs);
+        // Where the logs part, or parted until a node discarded its entries.
+        let fork = conflict.or(lost.filter(|it| *it <= last));
+        let mut listed = tail
+            .rev()
+            .filter(|index| Some(*index) != fork && entries(*index).any(|it| self.is_listed(it)));
+        let wanted = listed.next().into_iter().chain(fork).chain(listed);
         let mut wanted = Vec::from_iter(wanted.take((room / labelled).max(2)));
         let width = |it: &Column| {
             let narrow = 13 + 8 * it.heading().chars().count();
@@ -184,7 +186,7 @@ impl Model {
                 return open;
             }
             // A conflict and the newest write are never hidden.
-            if fits(&folded) || wanted.len() <= 2 {
+            if fits(&folded) || wanted.len() <= 1 + usize::from(conflict.is_some()) {
                 return folded;
             }
             wanted.pop();

@@ -5,11 +5,11 @@ use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::request::{Op, Request};
 use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
-use otterkeeper_sim::sim::{ClientId, ClientView, EventDetail, SimAction};
+use otterkeeper_sim::sim::{ClientId, ClientView, SimAction};
 
 use crate::clusters::WORKLOAD;
 use crate::command::{self, Body, Line};
-use crate::state::{Client, Model};
+use crate::state::{Client, Model, client_event};
 
 /// How many znodes one transaction of `deleteall` deletes, as in zkCli.
 const DELETED_AT_ONCE: usize = 1_000;
@@ -17,7 +17,6 @@ const DELETED_AT_ONCE: usize = 1_000;
 const SCRIPTED: u32 = b'a' as u32 - 1;
 /// Lessons have the clients A to E.
 const LESSON_CLIENTS: u32 = 5;
-/// How many lines the console shows.
 const LINES: usize = 200;
 /// The session timeout of a client that repeats calls.
 pub(super) const TIMEOUT_MS: u32 = 10_000;
@@ -26,7 +25,6 @@ pub(super) const TIMEOUT_MS: u32 = 10_000;
 pub struct Console {
     /// The node whose tree is shown and that gets the commands.
     pub at: NodeId,
-    /// The client that gets the commands.
     pub client: Option<ClientId>,
     /// Whether the next client repeats a call whose reply was lost.
     pub repeat: bool,
@@ -257,19 +255,16 @@ impl Model {
             while let Some((_, line)) = own.next_if(|(after, _)| *after < event.number) {
                 lines.push(line.clone());
             }
-            if let EventDetail::Client {
-                client,
-                event: what,
-            } = &event.what
+            if let Some((client, what)) = client_event(&event.what)
                 && client.0 < WORKLOAD
-                && (!is_scene || self.console.client == Some(*client) || client.0 < SCRIPTED)
+                && (!is_scene || self.console.client == Some(client) || client.0 < SCRIPTED)
             {
                 let request_of = |tag| {
-                    let mut calls = self.sim().history(*client);
+                    let mut calls = self.sim().history(client);
                     let call = calls.find(|call| call.tag == tag);
                     call.map(|call| call.request.clone())
                 };
-                for line in command::lines(*client, event.number, what, request_of) {
+                for line in command::lines(client, event.number, what, request_of) {
                     match lines.last_mut() {
                         Some(last) if line.repeats(last) => {
                             let times = last.times + 1;

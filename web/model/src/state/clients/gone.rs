@@ -2,9 +2,9 @@
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail};
+use otterkeeper_sim::sim::{ClientEvent, ClientId};
 
-use crate::state::Model;
+use crate::state::{Model, client_event};
 
 /// A client without a process, whose session has not ended yet.
 pub struct GoneClient {
@@ -45,11 +45,8 @@ impl Model {
     /// Which client attached which session, the latest first.
     pub(crate) fn attachments(&self) -> impl Iterator<Item = (ClientId, SessionId)> {
         let journal = self.run.journal().iter().rev();
-        journal.filter_map(|event| match event.what {
-            EventDetail::Client {
-                client,
-                event: ClientEvent::Attached { session, .. },
-            } => Some((client, session)),
+        journal.filter_map(|event| match client_event(&event.what)? {
+            (client, ClientEvent::Attached { session, .. }) => Some((client, *session)),
             _ => None,
         })
     }

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::request::{Request, Response};
+use otterkeeper_sim::request::{Error, Request, Response};
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, SimAction};
 
@@ -13,7 +13,6 @@ use crate::layout::Layout;
 use crate::layout::geometry::Point;
 use crate::state::Model;
 
-/// A client on the Raft stage.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Guest {
     pub id: ClientId,
@@ -33,15 +32,13 @@ pub struct Seating {
     pub more: [usize; 2],
 }
 
-/// What became of a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
     Waiting,
     Accepted,
     /// A read returned this.
     Read(String),
-    /// The name of the error.
-    Refused(&'static str),
+    Refused(Error),
     /// The connection ended before the reply.
     Unknown,
 }
@@ -157,7 +154,7 @@ impl Model {
             None => Outcome::Waiting,
             Some(CallEnd::Unknown { .. }) => Outcome::Unknown,
             Some(CallEnd::Returned { reply, .. }) => match &reply.result {
-                Err(error) => Outcome::Refused(command::error_name(*error)),
+                Err(error) => Outcome::Refused(*error),
                 Ok(Response::Data { data, .. }) => Outcome::Read(command::show(data.as_deref())),
                 Ok(_) => Outcome::Accepted,
             },

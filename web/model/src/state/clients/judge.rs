@@ -8,7 +8,6 @@ use crate::state::Model;
 /// long.
 const PAUSE_MS: f64 = 240.0;
 
-/// The judgement of a moment.
 pub struct Judged {
     pub order: Judgement,
     /// The branch and the event of the moment.

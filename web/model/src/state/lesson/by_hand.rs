@@ -14,7 +14,6 @@ use crate::view_state::Selection;
 const FRAME: f64 = 16.0;
 const PATIENCE: f64 = 40_000.0;
 
-/// What a visitor does.
 #[derive(Clone)]
 enum Act {
     /// Lets time run.

@@ -15,7 +15,6 @@ pub enum Deed {
     Healed,
 }
 
-/// An election that was won.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Election {
     pub term: Term,
@@ -30,7 +29,6 @@ pub struct Election {
 #[derive(Clone, Default, Debug)]
 pub struct Chronicle {
     pub elections: Vec<Election>,
-    /// The last deed.
     pub(crate) last: Option<Deed>,
     /// The last deed that broke something, and when in ms.
     pub fault: Option<(Deed, u64)>,

@@ -7,7 +7,6 @@ use crate::state::Model;
 /// The limit of marks in one run.
 const BOOKMARKS: usize = 100;
 
-/// A marked moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bookmark {
     pub branch: usize,

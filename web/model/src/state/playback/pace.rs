@@ -5,7 +5,9 @@ use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{End, Packet, PacketBody};
 
+use super::PACE_FACTOR;
 use crate::message::shape;
+use crate::state::claims::headline::Headline;
 use crate::state::claims::label;
 use crate::state::{Model, is_heartbeat, new_role, together};
 
@@ -55,9 +57,10 @@ impl Model {
         };
         self.playback.speed = self.within_lesson(match busy {
             Some(speed) => speed,
-            None if self.scene().is_some() => APPLICATION,
+
             // The ZooKeeper stage shows the session's ring running out.
             None if self.awaits_session() && self.shows_tree() => NOTHING,
+            None if self.scene().is_some() => APPLICATION,
             // Without PreVote, haste would have the colours of terms flash by.
             None if self.run.is_classic && !self.shows_tree() && self.is_torn() => TIMERS,
             None if self.awaits_session() => SESSION,
@@ -78,6 +81,23 @@ impl Model {
                 let words = self.ballot_text(ballot).split(' ').count() + 1;
                 Some(self.lasts(ballot)?.0.max(1) as f64 / (words as f64 * WORD_US))
             });
+        }
+    }
+
+    /// Keeps each line of a scene's headline until it can have been read. News that is overtaken
+    /// meanwhile is skipped. `us` of wall time are about to pass.
+    pub(crate) fn hold_headline(&mut self, us: f64) {
+        if self.scene().is_none() || !self.shows_tree() {
+            return;
+        }
+        let Headline { text, detail, .. } = self.headline();
+        let us = us * PACE_FACTOR.powi(self.playback.pace);
+        for (line, (shown, left)) in [text, detail].into_iter().zip(&mut self.playback.shown) {
+            if line != *shown {
+                *left = line.split(' ').count() as f64 * WORD_US;
+                *shown = line;
+            }
+            *left -= us;
         }
     }
 
@@ -193,7 +213,6 @@ impl Model {
 mod tests {
     use super::*;
     use crate::state::{Intervene, NODES, SEED, Travel};
-    use otterkeeper_sim::base::time::Span;
 
     const FRAME_MS: u64 = 20;
 
@@ -216,7 +235,7 @@ mod tests {
     /// The lines under the headline from a kill to the next leader, each checked for its duration.
     fn election(seed: u64, after_ms: u64) -> Vec<String> {
         let mut model = Model::first_screen(NODES, seed);
-        model.seek(model.run.now() + Span::from_ms(after_ms));
+        model.pass(after_ms);
         model.update(Intervene::KillLeader);
         let mut lines = Vec::new();
         while model.leader().is_none() {

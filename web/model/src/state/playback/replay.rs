@@ -26,7 +26,6 @@ impl Model {
         )
     }
 
-    /// Starts to execute a shared run.
     pub fn open_run(&mut self, shared: SharedRun) {
         let mut run = match &shared.lesson {
             Some(name) => Run::of_lesson(name),

@@ -3,11 +3,11 @@
 use otterkeeper_sim::base::id::{Index, NodeId, Term};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{ClientEvent, EventDetail, Packet, Sim, SimEvent, TimedAction};
+use otterkeeper_sim::sim::{ClientEvent, Packet, Sim, SimEvent, TimedAction};
 
 use crate::message::kind::kind_key;
-use crate::state::weight;
-use crate::state::{Model, Notice, Run, Travel, Until};
+
+use crate::state::{Model, Notice, Run, Travel, Until, client_event, weight};
 use crate::view_state::Selection;
 
 /// The limits of one order that executes what lies ahead: events, and virtual time.
@@ -108,6 +108,7 @@ impl Model {
         go(&mut self.run);
         self.skip_setup();
         self.await_two_leaders();
+        self.playback.release_headline();
         self.diagram.left_edge = None;
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
@@ -264,17 +265,11 @@ impl Model {
     }
 
     fn watches_fired(&self) -> usize {
-        let fired = |event: &&std::rc::Rc<SimEvent>| {
-            matches!(
-                event.what,
-                EventDetail::Client {
-                    event: ClientEvent::Watch(_),
-                    ..
-                }
-            )
-        };
         let newest = self.run.journal().iter().rev().take(WATCH_EVENTS);
-        newest.filter(fired).count()
+        let events = newest.filter_map(|it| client_event(&it.what));
+        events
+            .filter(|it| matches!(it.1, ClientEvent::Watch(_)))
+            .count()
     }
 }
 

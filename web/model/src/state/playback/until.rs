@@ -2,7 +2,6 @@
 
 use crate::message::kind::KINDS;
 
-/// A condition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Until {
     Leader,

@@ -1,7 +1,7 @@
 //! The way of each message from its sender to where it arrived or was lost, for the space-time diagram.
 
 use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::sim::{End, EventDetail, FlightId, PacketBody, SimEvent};
+use otterkeeper_sim::sim::{End, EventDetail, FlightId, Packet, SimEvent};
 
 use crate::message::{kind, shape};
 use crate::state::is_heartbeat;
@@ -11,7 +11,6 @@ pub(crate) const TRACES: usize = 8_000;
 /// How many of its parent's traces a new branch has.
 pub(crate) const INHERITED: usize = 3_000;
 
-/// The way of one message.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct MessageTrace {
     pub flight: FlightId,
@@ -35,26 +34,8 @@ pub struct MessageTrace {
 impl MessageTrace {
     /// The trace of the message that an event ended, if it ended one.
     pub(crate) fn of(event: &SimEvent) -> Option<Self> {
-        let (flight, from, to, sent, cargo, lost) = match &event.what {
-            EventDetail::Delivered {
-                flight,
-                from,
-                to,
-                sent,
-                cargo,
-            } => (flight, from, to, sent, cargo, None),
-            EventDetail::Lost {
-                flight,
-                from,
-                to,
-                sent,
-                cargo,
-                at_per_mille,
-                ..
-            } => (flight, from, to, sent, cargo, Some(*at_per_mille)),
-            _ => return None,
-        };
-        let trace = Self::under_way(*flight, (*from, *to), (*sent, event.time), cargo);
+        let (flight, lost) = ended(event)?;
+        let trace = Self::under_way(&flight);
         Some(Self {
             event: event.number,
             lost: lost.is_some(),
@@ -63,24 +44,47 @@ impl MessageTrace {
         })
     }
 
-    pub fn under_way(
-        flight: FlightId,
-        (from, to): (End, End),
-        (sent, ended): (Time, Time),
-        cargo: &PacketBody,
-    ) -> Self {
+    pub fn under_way(flight: &Packet) -> Self {
         Self {
-            flight,
+            flight: flight.id,
             event: 0,
-            from,
-            to,
-            sent,
-            ended,
+            from: flight.from,
+            to: flight.to,
+            sent: flight.sent,
+            ended: flight.arrives,
             lost: false,
             per_mille: 1_000,
-            heartbeat: is_heartbeat(cargo),
-            class: shape::of(cargo).class,
-            kind: kind::kind_key(cargo),
+            heartbeat: is_heartbeat(&flight.cargo),
+            class: shape::of(&flight.cargo).class,
+            kind: kind::kind_key(&flight.cargo),
         }
     }
+}
+
+/// The message that an event ended, and after how many thousandths of its way it was lost.
+pub fn ended(event: &SimEvent) -> Option<(Packet, Option<u32>)> {
+    let (EventDetail::Delivered {
+        flight,
+        from,
+        to,
+        sent,
+        cargo,
+    }
+    | EventDetail::Lost {
+        flight,
+        from,
+        to,
+        sent,
+        cargo,
+        ..
+    }) = &event.what
+    else {
+        return None;
+    };
+    let lost = match event.what {
+        EventDetail::Lost { at_per_mille, .. } => Some(at_per_mille),
+        _ => None,
+    };
+    let packet = Packet::new(*flight, *from, *to, *sent, event.time, cargo.clone());
+    Some((packet, lost))
 }

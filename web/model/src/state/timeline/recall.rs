@@ -1,10 +1,10 @@
 //! Looks into the past. The page keeps no old messages, logs or trees: it executes the moment in
 //! question again, from the checkpoint before it.
 
-use otterkeeper_sim::sim::{EventDetail, FlightId, Packet, Sim, SimEvent};
+use otterkeeper_sim::sim::{FlightId, Packet, Sim};
 
 use super::run::step;
-use crate::state::{MessageTrace, Model, Run};
+use crate::state::{MessageTrace, Model, Run, ended};
 use crate::view_state::Selection;
 
 impl Model {
@@ -51,16 +51,18 @@ impl Run {
             return recording.find_packet(trace.flight);
         }
         let branch = self.current();
-        let before = |event: u64| event < trace.event;
-        let checkpoint = branch.checkpoints.iter().rfind(|one| before(one.event))?;
-        let mut sim = (*checkpoint.sim).clone();
-        let mut done = checkpoint.done;
+        let checkpoint = branch
+            .checkpoints
+            .iter()
+            .rfind(|it| it.event < trace.event)?;
+        let (mut sim, mut done) = ((*checkpoint.sim).clone(), checkpoint.done);
         while sim.events() <= trace.event {
             if !step(&mut sim, &branch.interventions, &mut done) {
                 return None;
             }
             let mut events = sim.take_events().into_iter();
-            let found = events.find_map(|event| ended(event, trace.flight));
+            let found =
+                events.find_map(|event| Some(ended(&event)?.0).filter(|it| it.id == trace.flight));
             if found.is_some() {
                 return found;
             }
@@ -69,39 +71,15 @@ impl Run {
     }
 }
 
-/// The message with this number, if the event ended it.
-fn ended(event: SimEvent, id: FlightId) -> Option<Packet> {
-    match event.what {
-        EventDetail::Delivered {
-            flight,
-            from,
-            to,
-            sent,
-            cargo,
-        }
-        | EventDetail::Lost {
-            flight,
-            from,
-            to,
-            sent,
-            cargo,
-            ..
-        } if flight == id => Some(Packet::new(id, from, to, sent, event.time, cargo)),
-        _ => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::i18n::Lang;
     use crate::state::{Intervene, Travel, Ui};
     use otterkeeper_sim::base::time::Span;
 
     #[test]
     fn a_message_that_has_ended_is_the_one_that_was_under_way() {
-        let mut model = Model::new(5, 42, Lang::En);
-        model.seek(Span::from_ms(900));
+        let mut model = Model::at_ms(900);
         model.update(Intervene::Loss(100));
         model.update(Intervene::Load(50));
         model.seek(Span::from_ms(1_500));

@@ -47,18 +47,11 @@ impl Recorded {
                 applied: (from, to),
                 equal,
                 differs: None,
-            }) => words.with(
-                "recorded-equal",
-                &[
-                    ("from", from.0.into()),
-                    ("to", to.0.into()),
-                    ("n", Word::Count(*equal)),
-                ],
-            ),
+            }) => words.with("recorded-equal", &args![from, to, n = Word::Count(*equal)]),
             Ok(Replayed {
                 differs: Some((index, ..)),
                 ..
-            }) => words.with("recorded-differs", &[("index", index.0.into())]),
+            }) => words.with("recorded-differs", &args![index]),
             Err(_) => words.get("recorded-damaged"),
         }
     }

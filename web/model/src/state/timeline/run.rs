@@ -14,6 +14,7 @@ use otterkeeper_sim::sim::{
 
 use super::message_trace::{INHERITED, MessageTrace, TRACES};
 use crate::clusters;
+use crate::state::{client_event, is_in_journal};
 
 /// Events between two checkpoints at the end of a branch.
 const GAP_EVENTS: u64 = 340;
@@ -53,7 +54,6 @@ pub struct Fork {
     pub branch: usize,
 }
 
-/// A branch of the time line.
 #[derive(Clone)]
 pub struct Branch {
     /// Where it leaves its parent; `None` for the first branch.
@@ -85,7 +85,6 @@ pub struct Run {
     /// The recording of real servers that is shown instead of the simulator.
     pub(crate) recording: Option<Recording>,
     pub branches: Vec<Branch>,
-    /// The number of the present branch.
     pub branch: usize,
     /// How many interventions of the branch lie before the present moment.
     done: usize,
@@ -161,7 +160,6 @@ impl Run {
         self.branches[0].interventions = interventions;
     }
 
-    /// The cluster at the present moment.
     pub fn cluster(&self) -> &dyn ClusterView {
         match &self.recording {
             Some(recording) => recording,
@@ -210,7 +208,6 @@ impl Run {
         time.since(self.start())
     }
 
-    /// The present branch.
     pub fn current(&self) -> &Branch {
         &self.branches[self.branch]
     }
@@ -245,7 +242,6 @@ impl Run {
         core::mem::take(&mut self.lost)
     }
 
-    /// The interventions before the present moment.
     pub fn interventions(&self) -> &[TimedAction] {
         &self.current().interventions[..self.done]
     }
@@ -461,7 +457,7 @@ impl Run {
             }
             if event.number > branch.end_event {
                 branch.traces.extend(MessageTrace::of(&event));
-                if crate::state::is_in_journal(&event.what) {
+                if is_in_journal(&event.what) {
                     branch.journal.push(Rc::new(event));
                 }
             }
@@ -474,11 +470,8 @@ impl Run {
             let oldest = branch.journal[..JOURNAL / 4].iter().rev();
             let attached = oldest.filter(|it| {
                 matches!(
-                    it.what,
-                    EventDetail::Client {
-                        event: ClientEvent::Attached { .. },
-                        ..
-                    }
+                    client_event(&it.what),
+                    Some((_, ClientEvent::Attached { .. }))
                 )
             });
             let mut kept = Vec::from_iter(attached.take(ATTACHMENTS).cloned());

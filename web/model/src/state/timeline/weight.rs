@@ -4,11 +4,10 @@ use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::request::Request;
-use otterkeeper_sim::sim::{ClientEvent, EventDetail, LossReason, PacketBody, SimAction};
+use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, LossReason, PacketBody, SimAction};
 
 use crate::clusters::WORKLOAD;
 
-/// Whether the journal keeps an event.
 pub(crate) fn is_in_journal(what: &EventDetail) -> bool {
     let detail = match what {
         EventDetail::Note { note, .. } => matches!(
@@ -73,13 +72,27 @@ pub fn weight(what: &EventDetail) -> u8 {
     }
 }
 
-/// The node, its new role and its term, if an event is a change of roles.
-pub(crate) const fn new_role(what: &EventDetail) -> Option<(NodeId, Role, Term)> {
-    match *what {
+pub const fn raft_note(what: &EventDetail) -> Option<(NodeId, &RaftNote)> {
+    match what {
         EventDetail::Note {
             node,
-            note: Note::Raft(RaftNote::Role { role, term, .. }),
-        } => Some((node, role, term)),
+            note: Note::Raft(note),
+        } => Some((*node, note)),
+        _ => None,
+    }
+}
+
+pub const fn client_event(what: &EventDetail) -> Option<(ClientId, &ClientEvent)> {
+    match what {
+        EventDetail::Client { client, event } => Some((*client, event)),
+        _ => None,
+    }
+}
+
+/// The node, its new role and its term, if an event is a change of roles.
+pub fn new_role(what: &EventDetail) -> Option<(NodeId, Role, Term)> {
+    match raft_note(what)? {
+        (node, &RaftNote::Role { role, term, .. }) => Some((node, role, term)),
         _ => None,
     }
 }
@@ -97,10 +110,7 @@ pub fn is_heartbeat(cargo: &PacketBody) -> bool {
                     | PeerMessage::Touch { .. }
             )
         }
-        PacketBody::Request {
-            request: Request::Ping,
-            ..
-        } => true,
+        PacketBody::Request { request, .. } => matches!(request, Request::Ping),
         _ => false,
     }
 }

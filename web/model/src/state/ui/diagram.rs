@@ -11,7 +11,6 @@ const CLOSES: u32 = 90;
 const LEAST: u32 = 120;
 const GREATEST: u32 = 640;
 
-/// The settings of the diagram.
 pub struct DiagramState {
     pub open: bool,
     /// In pixels.

@@ -3,13 +3,13 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::node::Note;
+
 use otterkeeper_sim::raft::note::Note as RaftNote;
 use otterkeeper_sim::service::tree::Tree;
-use otterkeeper_sim::sim::{ClientId, EventDetail};
+use otterkeeper_sim::sim::ClientId;
 
 use crate::derived::rows;
-use crate::state::{Model, Panel};
+use crate::state::{Model, Panel, raft_note};
 
 /// The tree of a node as it was at a moment. A clone of a tree shares what has not changed.
 pub struct HeldTree {
@@ -21,12 +21,10 @@ pub struct HeldTree {
     event: u64,
 }
 
-/// The settings of the panels.
 #[derive(Default)]
 pub struct Panels {
     /// How many seconds of the call history are shown; 0 for all.
     pub window: u32,
-    /// Clients whose calls are hidden.
     pub callers_hidden: Vec<ClientId>,
     /// Kinds of calls that are hidden, by their bits.
     pub kinds_hidden: u8,
@@ -34,7 +32,6 @@ pub struct Panels {
     pub values_turned: u32,
     /// The value below each node on the stage, counted from 1; 0 for none.
     pub value_on_stage: usize,
-    /// The znode whose Stat is shown.
     pub znode: String,
     /// The text that shown paths contain.
     pub path_search: String,
@@ -118,11 +115,8 @@ impl Model {
         let edge = self.sim().now().0.saturating_sub(ago.0);
         let events = self.run.journal().iter().rev();
         let mut before = events.skip_while(|event| edge < event.time.0);
-        let found = before.find_map(|event| match event.what {
-            EventDetail::Note {
-                node: of,
-                note: Note::Raft(RaftNote::Committed { index }),
-            } if of == node => Some(index.0),
+        let found = before.find_map(|event| match raft_note(&event.what)? {
+            (of, RaftNote::Committed { index }) if of == node => Some(index.0),
             _ => None,
         });
         found.unwrap_or(0)
@@ -156,7 +150,7 @@ mod tests {
         let mut model = Model::new(3, 42, Lang::En);
         model.seek(Span::from_ms(1_500));
         model.console.at = NodeId(1);
-        model.update(Client::Command("create /held 1".to_owned()));
+        model.type_in("create /held 1");
         model.seek(Span::from_ms(2_500));
         model.update(Panel::ToggleHold);
         let changes = |model: &Model| -> Option<Vec<String>> {
@@ -164,7 +158,7 @@ mod tests {
             Some(rows::changed(&model.held()?.tree, view.machine().tree()))
         };
         assert_eq!(changes(&model), Some(Vec::new()));
-        model.update(Client::Command("set /held 2".to_owned()));
+        model.type_in("set /held 2");
         model.seek(Span::from_ms(4_500));
         assert_eq!(changes(&model), Some(vec!["/held".to_owned()]));
         assert!(model.committed_before(NodeId(1), Span::from_ms(1_000)) > 0);

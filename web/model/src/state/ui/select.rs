@@ -8,15 +8,12 @@ use otterkeeper_sim::sim::{ClientId, FlightId, Packet};
 use crate::state::{Model, is_heartbeat};
 use crate::view_state::{Selection, Tab};
 
-/// What is selected on the stage.
 #[derive(Default)]
 pub struct Focus {
     pub selection: Option<Selection>,
     /// Nodes that are selected beside the first one.
     pub others: BTreeSet<NodeId>,
-    /// The node whose menu is open.
     pub menu: Option<NodeId>,
-    /// The client whose menu is open.
     pub client_menu: Option<ClientId>,
     /// The selected message, also after its end.
     pub message: Option<Packet>,

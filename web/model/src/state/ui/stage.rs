@@ -6,7 +6,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::id::NodeId;
 
 use crate::layout::geometry::Point;
-use crate::layout::{Aspect, Layout, Moved};
+use crate::layout::{Aspect, Layout, Moved, tree};
 use crate::state::Model;
 
 /// Beyond this factor, text that keeps its size would bury the picture.
@@ -34,7 +34,6 @@ struct Placed {
 pub struct StageState {
     /// Whether the sandbox shows the ZooKeeper stage, and not the raft.
     pub is_tree: bool,
-    /// The shape of the stage's frame.
     pub aspect: Aspect,
     pub room: Option<Room>,
     /// How far nodes were moved from their places, as parts of the stage.
@@ -42,6 +41,8 @@ pub struct StageState {
     /// Whether a stroke on the stage cuts links.
     pub scissors: bool,
     placed: RefCell<Option<Placed>>,
+    /// The znodes of the last picture of the tree.
+    pub(crate) boxes: RefCell<Vec<tree::Box>>,
 }
 
 impl StageState {

@@ -2,12 +2,12 @@
 
 use otterkeeper_sim::base::rng::Rng;
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::sim::{ClientEvent, EventDetail, SimAction};
+use otterkeeper_sim::sim::{ClientEvent, SimAction};
 
 use super::{Findings, button, follow_own_link, go_on, pick, use_a_menu};
 use crate::boards;
 use crate::i18n::Lang;
-use crate::state::{Intervene, Model, Travel};
+use crate::state::{Intervene, Model, Travel, client_event};
 
 fn pass(model: &mut Model, seconds: u64) {
     model
@@ -48,16 +48,12 @@ fn makes_progress(model: &mut Model, scene: &str) -> bool {
         _ => {
             let since = model.events();
             pass(model, 12);
-            let writers = model
-                .run
-                .journal_after(since)
-                .iter()
-                .filter_map(|it| match it.what {
-                    EventDetail::Client {
-                        client,
-                        event: ClientEvent::Stored { refused: None, .. },
-                    } => Some(client),
-                    _ => None,
+            let writers =
+                model.run.journal_after(since).iter().filter_map(|it| {
+                    match client_event(&it.what)? {
+                        (client, ClientEvent::Stored { refused: None, .. }) => Some(client),
+                        _ => None,
+                    }
                 });
             std::collections::BTreeSet::from_iter(writers).len() == 3
         }

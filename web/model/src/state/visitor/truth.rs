@@ -5,7 +5,7 @@ use otterkeeper_sim::config::Flaw;
 use otterkeeper_sim::node::View;
 use otterkeeper_sim::raft::message::{Entry, Payload};
 use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
-use otterkeeper_sim::request::{Op, Request};
+use otterkeeper_sim::request::{Error, Op, Request};
 use otterkeeper_sim::scenario::holds;
 use otterkeeper_sim::sim::{Call, CallEnd, Sim, SimAction};
 
@@ -268,7 +268,10 @@ impl<'a> Truth<'a> {
                 _ => false,
             };
             self.check(is_true, "a card has another outcome", said);
-            let is_own_fault = matches!(report.outcome, Outcome::Refused("NODEEXISTS" | "NONODE"));
+            let is_own_fault = matches!(
+                report.outcome,
+                Outcome::Refused(Error::NodeExists | Error::NoNode)
+            );
             let is_of_button = self.model.run.lesson.is_none() && value != "never";
             self.check(
                 !(is_own_fault && is_of_button),

@@ -57,18 +57,14 @@ pub(super) fn Code(props: &CodeProps) -> Html {
                 _ => html! { <div {class} data-number={number.to_string()}>{ line }</div> },
             }
         });
-    let lines: Vec<Html> = lines.collect();
-    let handle = props.handle.clone();
-    let oninput = Callback::from(move |event: InputEvent| {
+    let oninput = props.handle.listener(move |handle, event: InputEvent| {
         if let Some(text) = dom::input(&event) {
-            live::change(&handle, |live| {
-                live.znodes.edit(|editor| editor.edit(&text))
-            });
+            live::change(handle, |live| live.znodes.edit(|editor| editor.edit(&text)));
         }
     });
     html! {
         <div class="zb-scroll"><div class="zb-code">
-            <div class="zb-lines" aria-hidden="true" data-testid="live-data">{ lines }</div>
+            <div class="zb-lines" aria-hidden="true" data-testid="live-data">{ for lines }</div>
             <textarea id="live-value" data-testid="live-value" spellcheck="false" autocapitalize="off" autocomplete="off" autocorrect="off" aria-label={props.label.clone()} readonly={props.readonly} value={props.text.clone()} {oninput} />
         </div></div>
     }

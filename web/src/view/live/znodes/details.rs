@@ -116,10 +116,7 @@ fn owner(page: Page, session: u64) -> Html {
         Some(SessionStatus::Alive {
             member, timeout_ms, ..
         }) => {
-            let arguments = [
-                ("node", member.server_id().into()),
-                ("ms", u64::from(timeout_ms).into()),
-            ];
+            let arguments = args![node = member.server_id(), ms = u64::from(timeout_ms)];
             words.with("browser-owner-served", &arguments)
         }
         _ => String::new(),
@@ -146,7 +143,7 @@ fn watchers(page: Page) -> Html {
             "persistent_recursive" => "browser-watch-recursive",
             _ => "browser-watch-persistent",
         };
-        let kind = words.with(kind, &[("path", watch.path.as_str().into())]);
+        let kind = words.with(kind, &args![path = watch.path.as_str()]);
         html! { <div class="zb-client"><span class="zb-watcher">{ icon(icon::BELL) }</span><div><code>{ format!("{:#x} {}", watch.session.0, watch.address) }</code><small>{ kind }</small></div></div> }
     };
     let note = match &known.refusal {
@@ -206,7 +203,7 @@ fn quota(page: Page) -> Html {
     let Page { words, znodes, .. } = page;
     let quota = &znodes.chosen.quota;
     if let Some(other) = &quota.other {
-        let why = words.with("live-quota-other", &[("path", other.as_str().into())]);
+        let why = words.with("live-quota-other", &args![path = other.as_str()]);
         return section(page, "live-quota", None, html! { <small>{ why }</small> });
     }
     let limits = quota.limits();

@@ -64,10 +64,9 @@ fn typed<E: AsRef<Event>>(
     page: Page,
     write: impl Fn(&mut Dialog, String) + 'static,
 ) -> Callback<E> {
-    let handle = page.handle.clone();
-    Callback::from(move |event: E| {
+    page.handle.listener(move |handle, event: E| {
         let text = dom::input(event.as_ref()).unwrap_or_default();
-        live::change(&handle, |live| {
+        live::change(handle, |live| {
             if let Some(dialog) = &mut live.znodes.dialog {
                 write(dialog, text);
             }
@@ -168,7 +167,7 @@ fn quota(page: Page, limits: &[String; 2]) -> Html {
     });
     let will = words.with(
         "live-quota-will",
-        &[("path", page.znodes.chosen.path.as_str().into())],
+        &args![path = page.znodes.chosen.path.as_str()],
     );
     html! { <><p>{ will }</p>{ for fields }</> }
 }

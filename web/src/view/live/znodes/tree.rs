@@ -33,14 +33,12 @@ pub(super) fn side(page: Page) -> Html {
             Row::More { parent, after } => more(page, parent, after),
         }
     });
-    let held = page.handle.clone();
-    let oninput = Callback::from(move |event: InputEvent| {
+    let oninput = page.handle.listener(move |held, event: InputEvent| {
         let query = dom::input(&event).unwrap_or_default();
-        live::browse(&held, |znodes| znodes.search.start(query));
+        live::browse(held, |znodes| znodes.search.start(query));
     });
-    let held = page.handle.clone();
-    let onkeydown = Callback::from(move |event: KeyboardEvent| {
-        if pressed(&held, &event).is_some() {
+    let onkeydown = page.handle.listener(move |held, event: KeyboardEvent| {
+        if pressed(held, &event).is_some() {
             event.prevent_default();
         }
     });
@@ -57,12 +55,12 @@ pub(super) fn side(page: Page) -> Html {
     let create = page.on(|znodes| znodes.open(Some(Dialog::create(&znodes.chosen))));
     let shown = chosen.map(|_| address(&znodes.chosen.path));
     html! {
-        <nav class="zb-side" aria-label={words.get("live-znodes")}>
+        <nav class="zb-side" aria-label={words.get("header-znodes")}>
             <div class="zb-find">{ icon(LENS) }
                 <input type="search" data-testid="live-seek" spellcheck="false" aria-label={words.get("live-seek")} placeholder={words.get("live-seek")} value={search.query.clone()} {oninput} />
                 <small role="status" data-testid="browser-matches">{ found }</small>
             </div>
-            <div class="zb-tree" role={(!rows.is_empty()).then_some("tree")} aria-label={words.get("live-znodes")} {onkeydown}>{ for items }</div>
+            <div class="zb-tree" role={(!rows.is_empty()).then_some("tree")} aria-label={words.get("header-znodes")} {onkeydown}>{ for items }</div>
             <InSight id={shown.unwrap_or_default()} is_search={!search.query.is_empty()} />
             <div class="zb-notes">{ for [cut, denied].into_iter().flatten().map(|note| html! { <p>{ note }</p> }) }</div>
             <p class="zb-legend"><span><i class="zb-ephemeral"></i>{ words.get("browser-ephemeral") }</span><span class="zb-bell">{ icon(icon::BELL) }{ words.get("browser-watched") }</span></p>

@@ -190,7 +190,7 @@ fn conflict(page: Page, editor: &Editor) -> Html {
     let rebase = and_edit(page, |znodes| znodes.edit(Editor::rebase));
     html! {
         <div class="zb-notice" data-testid="browser-conflict">
-            <p role="alert">{ page.words.with("browser-conflict", &[("version", editor.stored.stat.version.to_string().into())]) }</p>
+            <p role="alert">{ page.words.with("browser-conflict", &args![version = editor.stored.stat.version.to_string()]) }</p>
             <pre tabindex="0">{ notation.write(shown) }{ rest }</pre>
             { page.button("browser-rebase", "btn", None, rebase) }
         </div>
@@ -206,7 +206,7 @@ fn footer(page: Page, editor: &Editor) -> Html {
     let Page { words, znodes, .. } = page;
     let version = editor.base.stat.version;
     let [now, next] =
-        [version, version.wrapping_add(1)].map(|one| [("version", one.to_string().into())]);
+        [version, version.wrapping_add(1)].map(|one| args![version = one.to_string()]);
     let (title, note) = match editor.is_changed() {
         _ if !page.live.is_unlocked => ("browser-read-only", words.get("live-read-only")),
         true => ("browser-unsaved", words.with("browser-checks", &now)),

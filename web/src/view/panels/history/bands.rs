@@ -25,7 +25,7 @@ pub(super) fn bands(model: &Model, from: Span) -> Vec<Band> {
     let close = |bands: &mut Vec<Band>, key: (&'static str, Option<NodeId>), begun, to| {
         if from <= to {
             let node = key.1.map_or(0, |node| node.0);
-            let text = words.with(key.0, &[("node", node.into())]);
+            let text = words.with(key.0, &args![node]);
             bands.push(Band {
                 from: begun,
                 to,

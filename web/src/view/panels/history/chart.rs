@@ -84,23 +84,22 @@ pub(super) fn chart(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html
             <g key={client.0}><path class="lane" d={format!("M0 {line:.1}H{WIDTH}")} /><text class="who" x="10" y={format!("{:.1}", middle + 4.0)}>{ sentence::client_name(*client) }</text></g>
         }
     });
-    let names: Vec<Html> = names.collect();
     let commits = commits(model);
+    let names: Vec<Html> = names.collect();
     let drawn = layout.bars.iter().map(|(bar, row)| {
         let y = tops.get(&bar.client).copied().unwrap_or(top) + *row as f64 * BAR;
         drawn_bar(model, bar, &commits, y, &x)
     });
-    let drawn: Vec<Html> = drawn.collect();
     let without = (!layout.without.is_empty()).then(|| {
         let n = Word::Count(layout.without.len() as u64);
         html! { <p class="sub" data-testid="without-lane">{ words.with("history-without", &[("n", n)]) }</p> }
     });
-    let label = [("n", (layout.lanes.len() as u64).into())];
+    let label = args![n = layout.lanes.len() as u64];
     let height = bottom + 16.0;
     html! {
         <>
         <svg class="chart" viewBox={format!("0 0 {WIDTH} {height:.0}")} role="img" aria-label={words.with("history-chart", &label)} data-testid="history" onclick={go(props)}>
-            { strips(&bands, bottom, &x) }{ names }<path class="lane" d={format!("M0 {bottom:.1}H{WIDTH}")} />{ drawn }
+            { strips(&bands, bottom, &x) }{ names }<path class="lane" d={format!("M0 {bottom:.1}H{WIDTH}")} />{ for drawn }
             <text class="tick" x={LEFT.to_string()} y={format!("{:.1}", bottom + 12.0)}>{ seconds(from.0) }</text>
             <text class="tick end" x={WIDTH.to_string()} y={format!("{:.1}", bottom + 12.0)}>{ seconds(now.0) }</text>
         </svg>

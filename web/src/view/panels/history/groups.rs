@@ -61,7 +61,6 @@ pub(super) fn buttons(
             </button>
         }
     });
-    let kinds: Vec<Html> = kinds.collect();
     let mut counts: LiteMap<ClientId, u64> = LiteMap::new();
     for bar in all {
         *counts.entry(bar.client).or_default() += 1;
@@ -70,15 +69,14 @@ pub(super) fn buttons(
         let on = !choices.callers_hidden.contains(client);
         html! { <button key={client.0} class="btn" data-testid={format!("caller-{}", client.0)} aria-pressed={on.to_string()} onclick={props.handle.on(Panel::ToggleCaller(*client))}>{ sentence::client_name(*client) }<span class="num">{ count }</span></button> }
     });
-    let clients: Vec<Html> = clients.collect();
     let left = (shown < all.len()).then(|| {
-        let arguments = [("n", (shown as u64).into()), ("all", (all.len() as u64).into())];
+        let arguments = args![n = shown as u64, all = all.len() as u64];
         html! { <p class="sub" role="status" data-testid="history-shown">{ words.with("history-shown", &arguments) }</p> }
     });
     html! {
         <>
-            <div class="groups" role="group" aria-label={words.get("history-kinds")}>{ kinds }</div>
-            <div class="groups" role="group" aria-label={words.get("diagram-clients")}>{ clients }</div>
+            <div class="groups" role="group" aria-label={words.get("history-kinds")}>{ for kinds }</div>
+            <div class="groups" role="group" aria-label={words.get("diagram-clients")}>{ for clients }</div>
             { for left }
         </>
     }

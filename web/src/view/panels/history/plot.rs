@@ -60,17 +60,15 @@ pub(super) fn plot(model: &Model, bars: &[Bar<'_>], x: impl Fn(Span) -> f64) -> 
         let class = classes!("dots", *class);
         html! { <path {class} data-testid={format!("dots-{key}")} {d} /> }
     });
-    let dots: Vec<Html> = dots.collect();
     let steps = (scale.low..=scale.high).map(|power| {
         let us = 10_u64.pow(power);
         let line = format!("M{LEFT} {:.1}H{WIDTH}", y(us));
-        let text = words.with("history-ms", &[("ms", milliseconds(us).into())]);
+        let text = words.with("history-ms", &args![ms = milliseconds(us)]);
         html! { <g key={power}><path class="lane" d={line} /><text class="tick" x="0" y={format!("{:.1}", y(us) - 2.0)}>{ text }</text></g> }
     });
-    let steps: Vec<Html> = steps.collect();
     let height = TOP + HEIGHT + 5.0;
     html! {
-        <svg class="chart" viewBox={format!("0 0 {WIDTH} {height:.0}")} role="img" aria-label={words.get("history-plot")} data-testid="plot">{ steps }{ dots }</svg>
+        <svg class="chart" viewBox={format!("0 0 {WIDTH} {height:.0}")} role="img" aria-label={words.get("history-plot")} data-testid="plot">{ for steps }{ for dots }</svg>
     }
 }
 

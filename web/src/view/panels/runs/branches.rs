@@ -17,7 +17,6 @@ const RIGHT: f64 = 304.0;
 const HIGH: f64 = 24.0;
 const HIGH_NARROW: f64 = 38.0;
 
-/// A branch as it is drawn.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Lane {
     branch: usize,
@@ -87,12 +86,9 @@ fn fork_of(run: &Run, branch: &Branch) -> Option<Fork> {
     Some(fork)
 }
 
-/// The measures of the picture.
 #[derive(Clone, Copy)]
 struct Scale {
-    /// The time at the right end.
     end: Span,
-    /// The height of a lane.
     high: f64,
 }
 
@@ -101,7 +97,6 @@ impl Scale {
         LEFT + (RIGHT - LEFT) * at.0 as f64 / self.end.0 as f64
     }
 
-    /// The middle of a row.
     fn y(self, row: usize) -> f64 {
         self.high * (row as f64 + 0.5)
     }
@@ -124,7 +119,6 @@ pub(super) fn tree(props: &PanelProps, model: &Model) -> Html {
         high: if props.narrow { HIGH_NARROW } else { HIGH },
     };
     let drawn = (0..lanes.len()).map(|row| drawn_lane(props, model, &lanes, row, scale));
-    let drawn: Vec<Html> = drawn.collect();
     let foot = scale.high * lanes.len() as f64 + 12.0;
     let now = format!(
         "M{:.1} {:.1}v16",
@@ -133,7 +127,7 @@ pub(super) fn tree(props: &PanelProps, model: &Model) -> Html {
     );
     html! {
         <svg id="branch-tree" class="branch-tree" viewBox={format!("0 0 {WIDTH} {}", foot + 3.0)} role="group" aria-label={model.words.get("branch-tree")} data-testid="branch-tree">
-            { drawn }
+            { for drawn }
             <path class="now" d={now} />
             <text class="axis" x={LEFT.to_string()} y={foot.to_string()}>{ "0" }</text>
             <text class="axis last" x={RIGHT.to_string()} y={foot.to_string()}>{ seconds(scale.end.0) }</text>
@@ -215,8 +209,7 @@ fn lane_id(branch: usize) -> String {
 
 /// Arrow keys go from lane to lane, and Enter switches to the branch.
 fn pressed(props: &PanelProps, row: usize, branches: Vec<usize>) -> Callback<KeyboardEvent> {
-    let handle = props.handle.clone();
-    Callback::from(move |event: KeyboardEvent| {
+    props.handle.listener(move |handle, event: KeyboardEvent| {
         let next = match event.key().as_str() {
             "ArrowUp" => row.saturating_sub(1),
             "ArrowDown" => (row + 1).min(branches.len() - 1),

@@ -33,7 +33,7 @@ pub(crate) fn compare(props: &PanelProps, model: &Model) -> Html {
         <>
             { ghost }
             <div class="compare" data-testid="compare">
-                <h3>{ words.with("compare-title", &[("a", ours.clone().into()), ("b", theirs.clone().into())]) }</h3>
+                <h3>{ words.with("compare-title", &args![a = ours.clone(), b = theirs.clone()]) }</h3>
                 <div class="sides">{ side(model, &ours, &difference.ours) }{ side(model, &theirs, &difference.theirs) }</div>
                 { states(model, [&ours, &theirs]) }
             </div>
@@ -80,11 +80,10 @@ fn states(model: &Model, names: [&str; 2]) -> Html {
         let differs = (a != b).then_some("differs");
         html! { <tr key={id.0} class={differs}><th scope="row">{ id.0 }</th><td>{ a }</td><td>{ b }</td></tr> }
     });
-    let rows: Vec<Html> = rows.collect();
     html! {
         <table>
             <thead><tr><th scope="col"><span class="sr">{ words.get("tool-node") }</span></th><th scope="col">{ names[0] }</th><th scope="col">{ names[1] }</th></tr></thead>
-            <tbody>{ rows }</tbody>
+            <tbody>{ for rows }</tbody>
         </table>
     }
 }
@@ -94,14 +93,7 @@ fn state(model: &Model, cluster: &dyn ClusterView, id: NodeId) -> String {
     let say = |member: MemberView| {
         let role = sentence::role(words, member.role);
         let (term, commit) = (member.term.0, member.commit.0);
-        words.with(
-            "compare-node",
-            &[
-                ("role", role.into()),
-                ("term", term.into()),
-                ("commit", commit.into()),
-            ],
-        )
+        words.with("compare-node", &args![role, term, commit])
     };
     cluster
         .member(id)
@@ -132,6 +124,5 @@ pub(crate) fn ghosts(model: &Model, layout: &Layout) -> Html {
             </g>
         }
     });
-    let marks: Vec<Html> = marks.collect();
-    html! { <g class="ghosts" role="img" aria-label={words.get("ghost")}>{ marks }</g> }
+    html! { <g class="ghosts" role="img" aria-label={words.get("ghost")}>{ for marks }</g> }
 }

@@ -11,9 +11,10 @@ use yew::prelude::*;
 
 use super::colour;
 use super::threads::BELL;
-use crate::browser::dom;
+
 use crate::model_handle::ModelHandle;
 use crate::view::stage::guests::{badge, test_id};
+use crate::view::stage::opens_menu;
 use crate::view::stage::text::{clipped, plate, text};
 
 const CROWN: &str = "M-13 2l-4-19 10 8 7-13 7 13 10-8-4 19q-13-3-26 0z";
@@ -70,13 +71,7 @@ fn client(
     };
     let said = card.news.as_ref().map_or("", |(_, text)| text);
     let label = format!("{}: {}, {} {said}", card.title, card.doing, card.session);
-    let held = handle.clone();
-    let onkeydown = move |event: KeyboardEvent| {
-        if event.key() == "Enter" {
-            held.act(Ui::ClientMenu(guest.id));
-            dom::focus_later("menu");
-        }
-    };
+    let onkeydown = opens_menu(handle, Ui::ClientMenu(guest.id));
     html! {
         <g key={guest.id.0} id={format!("card-{}", guest.id.0)} {class} style={colour(guest.id)} role="button" tabindex="0"
             data-testid={test_id(guest)} transform={spot.translate()} onclick={handle.on(Ui::ClientMenu(guest.id))} {onkeydown}>

@@ -2,7 +2,6 @@
 
 use otterkeeper_web_model::layout::geometry::along;
 use otterkeeper_web_model::layout::tree::TreeLayout;
-use otterkeeper_web_model::sentence::client_name;
 use otterkeeper_web_model::state::{Model, Thread, Tie};
 use yew::prelude::*;
 
@@ -50,7 +49,7 @@ pub(super) fn bells(model: &Model, layout: &TreeLayout, ties: &[Thread]) -> Html
         let before = watches().filter(|it| it.way[0] == watch.way[0] && it.client < watch.client);
         let step = if layout.is_tall { 20.0 } else { 26.0 };
         let spot = watch.way[0].plus(before.count() as f64 * step, 0.0);
-        let names = [("client", client_name(watch.client).into()), ("name", model.znode_name(&watch.path).into())];
+        let names = args![client = watch.client, name = model.znode_name(&watch.path)];
         html! {
             <g class="bell" data-testid="bell" style={colour(watch.client)} transform={spot.translate()}>
                 <title>{ model.words.with("tree-watches", &names) }</title><circle r="14" /><path d={BELL} />
