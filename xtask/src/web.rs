@@ -1,4 +1,4 @@
-//! `cargo xtask web`: builds the optimised page, then prints its size, measures it, photographs it or publishes it.
+//! `cargo xtask web`: builds the page, then prints its size, measures, photographs or publishes it.
 
 mod manual;
 mod publish;
@@ -32,13 +32,22 @@ pub(crate) fn web(
     if install::can_apt() {
         install::node()?;
     }
+    if picture {
+        // The draft looks the same as the optimised page, and is built much sooner.
+        let [pngjs, gifenc] = install::film_tools()?;
+        let page = page::draft()?;
+        let tools = [
+            ("OTTERKEEPER_BIN", server::draft()?),
+            ("OTTERKEEPER_PNGJS", pngjs),
+            ("OTTERKEEPER_GIFENC", gifenc),
+        ];
+        return in_browser("tests/browser/picture.mjs", &page, tools);
+    }
     let page = page::optimised()?;
     if measure {
-        return in_browser("tests/browser/measure.mjs", &page, None);
+        return in_browser("tests/browser/measure.mjs", &page, []);
     }
-    if picture {
-        return in_browser("tests/browser/picture.mjs", &page, Some(server::staging()?));
-    }
+
     let total = |suffix: Option<&str>| -> Result<u64> {
         let mut sum = 0;
         for path in files(&page)? {
@@ -88,13 +97,16 @@ pub(crate) fn in_firefox() -> Result<ExitCode> {
 }
 
 /// Runs a script that drives the page in headless Chromium.
-fn in_browser(script: &str, page: &Path, server: Option<PathBuf>) -> Result<ExitCode> {
+fn in_browser(
+    script: &str,
+    page: &Path,
+    more: impl IntoIterator<Item = (&'static str, PathBuf)>,
+) -> Result<ExitCode> {
     let tools = [
         ("OTTERKEEPER_CHROMIUM", install::chromium()?),
         ("OTTERKEEPER_PLAYWRIGHT", install::playwright()?),
     ];
-    let server = server.map(|it| ("OTTERKEEPER_BIN", it));
-    drive(script, page, tools.into_iter().chain(server))
+    drive(script, page, tools.into_iter().chain(more))
 }
 
 /// Runs a script with the variables that point to a browser and its driver.

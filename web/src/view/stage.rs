@@ -14,17 +14,17 @@ mod tree;
 
 use otterkeeper_sim::sim::FlightId;
 use otterkeeper_web_model::layout::geometry::Point;
-use otterkeeper_web_model::state::{Learn, Model, Move, SMALL_TEXT, Ui};
+use otterkeeper_web_model::state::{Learn, Model, SMALL_TEXT, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use self::otter::{Otter, OtterProps};
 pub(crate) use self::otter::{form, head};
 use self::pointer::Grip;
+pub(crate) use self::tree::colour;
 use crate::browser::dom;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::controls::scenes;
-use crate::view::lesson::sheets::server_link;
 use crate::view::panels::runs::compare::ghosts;
 
 #[component]
@@ -74,6 +74,16 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     }
 }
 
+/// The listener with which Enter opens a menu and moves the focus into it.
+fn opens_menu(handle: &ModelHandle, menu: Ui) -> Callback<KeyboardEvent> {
+    handle.listener(move |handle, event: KeyboardEvent| {
+        if event.key() == "Enter" {
+            handle.act(menu.clone());
+            dom::focus_later("menu");
+        }
+    })
+}
+
 fn view_box(size: Point) -> String {
     let Point { x, y } = size;
     format!("{:.0} {:.0} {x:.0} {y:.0}", -x / 2.0, -y / 2.0)
@@ -89,16 +99,15 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
     if model.is_real() {
         return html! {};
     }
-    let handle = handle.clone();
-    let pick = Callback::from(move |event: MouseEvent| {
+    let pick = handle.listener(move |handle, event: MouseEvent| {
         if let Some(id) = dom::closest_number(&event, "data-flight") {
             handle.act(Ui::Select(Some(Selection::Message(FlightId(id)))));
         }
     });
-    let muted = model.ui.heartbeats_hidden.then_some("muted");
+
     html! {
         <>
-            <g id="messages" class={muted} tabindex="0" role="group" aria-label={model.words.get("stage-messages")} aria-keyshortcuts="F" onclick={pick}></g>
+            <g id="messages" tabindex="0" role="group" aria-label={model.words.get("stage-messages")} aria-keyshortcuts="F" onclick={pick}></g>
             <g id="bursts"></g>
         </>
     }
@@ -112,20 +121,19 @@ fn headline(handle: &ModelHandle, model: &Model) -> Html {
     let (words, headline) = (&model.words, model.headline());
     let text = &headline.text;
     let named = headline.node.and_then(|id| {
-        let name = words.with("end-node", &[("node", id.0.into())]);
+        let name = words.with("end-node", &args![node = id]);
         let start = text.to_ascii_lowercase().find(&name)?;
         let (end, class) = (start + name.len(), otter::hue(model.cluster().member(id)));
         Some(html! { <>{ &text[..start] }<span {class}>{ &text[start..end] }</span>{ &text[end..] }</> })
     });
     let is_paused = model.shows_tree() && !model.playback.playing;
-    let is_new = model.is_simulated() && headline.next == Some(Move::Kill);
     let invitation = headline.invites.then(|| html! {
         <button class="link" data-testid="hint-lesson" onclick={handle.on(Learn::Begin("problem".into()))}>{ words.get("news-lesson") }</button>
     });
     html! {
         <div class={classes!("headline", model.broken_guarantee().map(|_| "alarm"))} data-testid="headline">
             <h2>{ named.unwrap_or_else(|| html! { { text } }) }</h2>
-            <p data-testid={is_paused.then_some("paused")}>{ headline.detail }{ " " }{ for invitation }{ for is_new.then(|| server_link(model)) }</p>
+            <p data-testid={is_paused.then_some("paused")}>{ headline.detail }{ " " }{ for invitation }</p>
         </div>
     }
 }

@@ -49,7 +49,6 @@ pub enum Ui {
     },
     /// Opens the menu of a node, or closes it.
     Menu(Option<NodeId>),
-    /// Opens the menu of a client.
     ClientMenu(ClientId),
     /// Lists all promises, or only the broken ones.
     TogglePromises,
@@ -63,8 +62,8 @@ pub enum Ui {
     SelectMessage {
         forward: bool,
     },
-    /// Scrolls the log table by so many entries into the past.
-    ScrollLog(i64),
+    /// Labels every entry of the logs, or only writes and conflicts.
+    ToggleEntries,
     Language(Lang),
     Help(bool),
     /// Opens or closes the menu of export formats.
@@ -73,11 +72,9 @@ pub enum Ui {
     ToggleShortcuts,
     /// Turns the tool on or off that cuts links by a stroke.
     ToggleScissors,
-    /// Shows or hides heartbeats.
     ToggleHeartbeats,
     /// Shows or hides the small steps of the story.
     ToggleDetails,
-    /// Shows what an invariant promises.
     Explain(Property),
     CloseNotice,
     /// Sets the note that goes with the next link, or closes the one that came with this one.
@@ -86,12 +83,9 @@ pub enum Ui {
     Refresh,
 }
 
-/// The space-time diagram.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Lanes {
-    /// Opens or closes the diagram.
     Toggle,
-    /// Sets the height in pixels.
     Height(u32),
     /// Doubles the time that is shown so many times, or halves it.
     Zoom(i32),
@@ -137,10 +131,10 @@ pub enum Panel {
 pub enum Travel {
     Play(bool),
     TogglePlay,
-    /// Sets the speed to a power of two of real time.
+    /// Plays slower (-1) or faster (1) than normal (0).
+    Pace(i32),
+    /// For tests and measurements: fixes the speed at a power of two of real time.
     Speed(i32),
-    /// Lets the speed follow the events, or keeps it as it is.
-    ToggleAutoSpeed,
     StepForward,
     StepBack,
     /// Goes to the next or the previous important event.
@@ -230,7 +224,6 @@ pub enum Intervene {
     Script(String),
 }
 
-/// Clients and their command line.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Client {
     /// Writes this value, or else the next word: through the leader, or on each side of a partition.
@@ -252,7 +245,6 @@ pub enum Client {
     Restart(ClientId),
 }
 
-/// Lessons.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Learn {
     /// Lists the lessons, with those about planted bugs first or last. The lesson under way ends; its run stays.
@@ -281,7 +273,6 @@ pub enum Learn {
     StartOver,
 }
 
-/// Scenes and challenges.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Game {
     Scene(String),

@@ -22,10 +22,11 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
         return html! {};
     }
     let words = &model.words;
-    let next = model
-        .headline()
-        .next
-        .filter(|_| model.course.lesson.is_none());
+    let next = match model.suggestion() {
+        Some(name) => (name == "heal").then_some(Move::Heal),
+        None => model.headline().next,
+    };
+    let next = next.filter(|_| model.course.lesson.is_none());
     let act = |(id, name, path): (&'static str, &'static str, &'static str),
                is: Move,
                detail: Result<String, &str>,
@@ -46,8 +47,14 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
             { undo(handle, &model) }
         </>
     });
+    // With real nodes and in lessons the process is killed, as from an otter's menu.
+    let unplugs = model.is_simulated() && !model.course.learning;
     let kill = act(
-        ("kill-leader", "dock-kill", KILL),
+        (
+            "kill-leader",
+            if unplugs { "dock-unplug" } else { "dock-kill" },
+            KILL,
+        ),
         Move::Kill,
         victim(&model),
         Intervene::KillLeader,
@@ -90,7 +97,7 @@ fn victim(model: &Model) -> Result<String, &'static str> {
     Ok(
         match model.shown_dev().and_then(|dev| dev.node(leader)?.pid) {
             Some(pid) => format!("kill -9 {pid}"),
-            None => model.words.with("end-node", &[("node", leader.0.into())]),
+            None => model.words.with("end-node", &args![node = leader]),
         },
     )
 }
@@ -101,10 +108,9 @@ fn sides(model: &Model) -> Result<String, &'static str> {
     match (model.islands().len(), all) {
         (2.., _) => Err("dock-is-split"),
         (_, ..2) => Err("dock-too-few"),
-        _ => Ok(model.words.with(
-            "dock-sides",
-            &[("many", (all - few).into()), ("few", few.into())],
-        )),
+        _ => Ok(model
+            .words
+            .with("dock-sides", &args![many = all - few, few])),
     }
 }
 
@@ -117,7 +123,7 @@ fn repair(model: &Model) -> Result<String, &'static str> {
         [SimAction::Resume(id)] => ("dock-wake", id.0),
         _ => ("dock-revive", 0),
     };
-    Ok(model.words.with(key, &[("node", node.into())]))
+    Ok(model.words.with(key, &args![node]))
 }
 
 /// The button, with a field for a value of the visitor's own.

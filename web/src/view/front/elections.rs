@@ -1,8 +1,7 @@
 //! The story in short: one line for each election.
 
 use otterkeeper_web_model::i18n::Words;
-use otterkeeper_web_model::state::{Deed, Election, Ui};
-use otterkeeper_web_model::view_state::Tab;
+use otterkeeper_web_model::state::{Deed, Election};
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
@@ -12,11 +11,11 @@ use crate::view::widgets::term::term_class;
 const SHOWN: usize = 3;
 
 #[component]
-pub(super) fn Elections(props: &PanelProps) -> Html {
+pub(crate) fn Elections(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let (words, is_real) = (&model.words, model.shown_dev().is_some());
     let elections = model.chronicle().elections;
-    let term = |term: u64| words.with("elections-term", &[("term", term.into())]);
+    let term = |term: u64| words.with("elections-term", &args![term]);
     let lines = elections.iter().enumerate().rev().take(SHOWN).map(|(place, election)| {
         // The page came to real nodes after their first election.
         let is_seen = !is_real || 0 < place;
@@ -27,20 +26,14 @@ pub(super) fn Elections(props: &PanelProps) -> Html {
         html! {
             <li key={place} class={term_class(election.term.0)}>
                 <b class="term">{ term(election.term.0) }</b><span>{ said(words, election) }</span>
-                { for is_seen.then(|| html! { <time>{ words.with(when.0, &[("s", when.1.into())]) }</time> }) }
+                { for is_seen.then(|| html! { <time>{ words.with(when.0, &args![s = when.1]) }</time> }) }
             </li>
         }
     });
-    let next = elections.last().filter(|_| elections.len() == 1 && model.leader().is_some()).map(|first| html! {
-        <li class="next"><b class="term">{ term(first.term.0 + 1) }</b><span>{ words.get("elections-next") }</span></li>
-    });
-    let all = (!is_real).then(|| html! {
-        <button class="link" data-testid="every-message" onclick={props.handle.on(Ui::Tab(Tab::Inspect))}>{ words.get("elections-all") }</button>
-    });
     html! {
         <section class="elections" aria-label={words.get("elections")}>
-            <h2>{ words.get("elections") }{ for all }</h2>
-            <ol data-testid="elections"><>{ for lines }</>{ for next }</ol>
+            <h2>{ words.get("elections") }</h2>
+            <ol data-testid="elections">{ for lines }</ol>
         </section>
     }
 }
@@ -52,8 +45,5 @@ fn said(words: &Words, election: &Election) -> String {
         Some((Deed::Cut, _)) => ("elections-cut", 0),
         Some((Deed::Healed, _)) | None => ("elections-won", 0),
     };
-    words.with(
-        key,
-        &[("node", election.winner.0.into()), ("old", old.into())],
-    )
+    words.with(key, &args![node = election.winner, old])
 }

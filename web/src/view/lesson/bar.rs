@@ -1,5 +1,6 @@
 //! One screen of a lesson: where it is in the lesson, a short text, and one button.
 
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::clusters::lessons;
 use otterkeeper_web_model::screens::{BREAK, QUESTION};
 use otterkeeper_web_model::sentence::markup::{self, Piece};
@@ -8,6 +9,7 @@ use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
 use crate::view::lesson::sheets::server_link;
+use crate::view::stage::colour;
 use crate::view::widgets::icon::{self, icon};
 use crate::view::widgets::term::term_class;
 
@@ -15,7 +17,7 @@ const RECIPES: &str = "https://zookeeper.apache.org/doc/current/recipes.html";
 
 pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
-    let number = [("n", (progress.number as u64).into())];
+    let number = args![n = progress.number as u64];
     let phase = progress.phase();
     let text = match phase {
         Phase::Lost => {
@@ -49,7 +51,11 @@ pub(super) fn styled(model: &Model, text: &str) -> Html {
         Piece::Plain => html! { { text } },
         Piece::Term => html! { <dfn class={colour_of(model, text)}>{ text }</dfn> },
         Piece::Code => html! { <code>{ text }</code> },
-        Piece::Client => html! { <b class="of-client">{ text }</b> },
+        Piece::Client => {
+            let letter = text.bytes().next().filter(|_| model.shows_tree());
+            let style = letter.map(|it| colour(ClientId(it.to_ascii_lowercase().into())));
+            html! { <b class="of-client" {style}>{ text }</b> }
+        }
         Piece::Node(id) => {
             let member = model.cluster().member(id);
             let hue = member.map(|member| term_class(member.term.0));
@@ -81,10 +87,7 @@ fn colour_of(model: &Model, term: &str) -> Option<String> {
 fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let all = progress.done.len();
     let label = |step: usize| {
-        let place = [
-            ("n", (step as u64 + 1).into()),
-            ("all", (all as u64).into()),
-        ];
+        let place = args![n = step as u64 + 1, all = all as u64];
         model.words.with("lesson-step", &place)
     };
     let pips = (0..all).map(|step| {
@@ -186,7 +189,6 @@ fn guess(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     html! { <div class="guess" role="group" aria-label={question.clone()}><span>{ question }</span>{ for nodes }</div> }
 }
 
-/// What became of the guess.
 fn guessed(model: &Model, progress: &LessonProgress) -> Html {
     let (Some(guess), Phase::Done) = (progress.guess, progress.phase()) else {
         return html! {};
@@ -196,5 +198,5 @@ fn guessed(model: &Model, progress: &LessonProgress) -> Html {
         true => "lesson-guess-right",
         false => "lesson-guess-wrong",
     };
-    html! { <b data-testid="guessed">{ model.words.with(key, &[("guess", guess.0.into())]) }{ " " }</b> }
+    html! { <b data-testid="guessed">{ model.words.with(key, &args![guess = guess.0]) }{ " " }</b> }
 }

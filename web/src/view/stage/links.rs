@@ -41,7 +41,8 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
         let (sender, sinks) = (cluster.member(from), layout.are_apart(from, to));
         let leads =
             sender.is_some_and(|it| it.role == Role::Leader) && cluster.member(to).is_some();
-        let is_drawn = leads && (!sinks || stranded == Some(from));
+        let is_drawn =
+            leads && (!sinks || stranded == Some(from) && !layout.is_obstructed(from, to));
         let link = LinkProps {
             handle: handle.clone(),
             from,
@@ -70,11 +71,7 @@ fn Link(link: &LinkProps) -> Html {
         true => ("up", "stage-link-up"),
         false => ("cut", "stage-link-cut"),
     };
-    let names = [
-        ("from", link.from.0.into()),
-        ("to", link.to.0.into()),
-        ("state", words.get(name).into()),
-    ];
+    let names = args![from = link.from.0, to = link.to.0, state = words.get(name)];
     let label = words.with("stage-link", &names);
     // The cross is at the end that hears nothing, which tells the direction of a one-way cut.
     let cross = (!link.is_up).then(|| {

@@ -8,16 +8,20 @@ use otterkeeper_web_model::derived::values::{VALUES, value};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::message::shape::{self, Shape};
+use otterkeeper_web_model::sentence::role_name;
 use otterkeeper_web_model::state::{Intervene, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
+use super::opens_menu;
 use super::text::{clipped, plate, text};
-use crate::browser::dom;
+
 use crate::model_handle::ModelHandle;
 use crate::view::widgets::term::term_class;
 
-const TIMER: &str = "M37.500-41.600A56 56 0 1 1-37.500-41.600";
+/// The ring's two halves, from the name tag up to the head. Both drain alike, so that no part of
+/// the time that is left lies behind the tag.
+const TIMER: &str = "M45 36.600A58 58 0 0 0 37-44.700M-45 36.600A58 58 0 0 1-37-44.700";
 
 #[derive(Clone, PartialEq, Properties)]
 pub(super) struct OtterProps {
@@ -26,6 +30,8 @@ pub(super) struct OtterProps {
     spot: Point,
     /// The role that decides the look, also while the node is frozen: `down` if it does not run.
     form: &'static str,
+    /// The key of the word for what it is now.
+    role: &'static str,
     is_frozen: bool,
     /// Whether it leads a term that is over.
     is_outdated: bool,
@@ -45,6 +51,8 @@ pub(super) struct OtterProps {
     is_dragged: bool,
     /// Whether the picture is so small that the labels, which do not shrink, have to be shorter.
     is_small: bool,
+    /// On a phone, a name tag would cover the next otter's tally, so the body bears number and term.
+    has_tag: bool,
     has_timer: bool,
     can_restart: bool,
     /// The value that the visitor has chosen to see for all nodes.
@@ -92,6 +100,7 @@ impl OtterProps {
             id,
             spot,
             form: member.map_or("down", |member| form(member.role)),
+            role: model.role_key(id),
             is_frozen: member.is_some() && cluster.is_paused(id),
             is_outdated: model.is_old_leader(id),
             term: member.map_or(stored_term, |member| member.term.0),
@@ -113,35 +122,18 @@ impl OtterProps {
                 .is_some_and(|it| it.moment == Some(id)),
             is_dragged: model.stage.moved.of(id.0) != (0.0, 0.0),
             is_small,
+            has_tag: model.layout().aspect.pick([true, true, false, false]),
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
             can_restart: member.is_none() && !is_watched && model.course.attempt.is_none(),
             said,
             lang: model.words.lang,
         }
     }
-
-    /// The key of the word for what it is now.
-    fn role(&self) -> &'static str {
-        match self.form {
-            "down" => "role-down",
-            _ if self.is_frozen => "role-paused",
-            _ if self.is_outdated => "role-old-leader",
-            "leader" => "role-leader",
-            "candidate" => "role-candidate",
-            "pre-candidate" => "role-pre-candidate",
-            _ => "role-follower",
-        }
-    }
 }
 
 /// The role as tests and the style sheet know it.
-pub(crate) const fn form(role: Role) -> &'static str {
-    match role {
-        Role::Follower => "follower",
-        Role::PreCandidate => "pre-candidate",
-        Role::Candidate => "candidate",
-        Role::Leader => "leader",
-    }
+pub(crate) fn form(role: Role) -> &'static str {
+    role_name(role).trim_start_matches("role-")
 }
 
 /// The class that gives a node its colour.
@@ -166,8 +158,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
         otter.is_marked.then_some("moment"),
         otter.is_dragged.then_some("dragged")
     );
-    let handle = otter.handle.clone();
-    let onclick = Callback::from(move |event: MouseEvent| {
+    let onclick = otter.handle.listener(move |handle, event: MouseEvent| {
         event.prevent_default();
         handle.act(if event.shift_key() {
             Ui::SelectAlso(id)
@@ -175,20 +166,14 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
             Ui::Menu(Some(id))
         });
     });
-    let handle = otter.handle.clone();
-    let onkeydown = Callback::from(move |event: KeyboardEvent| {
-        if event.key() == "Enter" {
-            handle.act(Ui::Menu(Some(id)));
-            dom::focus_later("menu");
-        }
-    });
+    let onkeydown = opens_menu(&otter.handle, Ui::Menu(Some(id)));
     let hint = if model.shows_live() {
         "live-node-what"
     } else {
         "stage-node-what"
     };
     let timer = otter.has_timer.then(|| html! {
-        <><path class="timer track" d={TIMER} /><path class="timer" id={format!("timer-{id}")} d={TIMER} pathLength="100" /></>
+        <><path class="timer track" d={TIMER} /><path class="timer" id={format!("timer-{id}")} d={TIMER} pathLength="200" /></>
     });
     let ice = otter.is_frozen.then(|| html! {
         <path class="ice" d="M0-80 24-76 40-52 58-28 60 6 54 40 30 56 0 60-32 56-54 38-61 4-56-30-40-54-26-76Z" />
@@ -205,7 +190,8 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
                 { for ice }
             </g>
             { labels(words, otter) }
-            { for otter.can_restart.then(|| restart(words, otter)) }
+            // With one child more, Yew would reuse the focused group for another.
+            <g>{ for otter.can_restart.then(|| restart(words, otter)) }</g>
         </g>
     }
 }
@@ -246,14 +232,20 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         }
         Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
     };
-    let role = otter.role();
-    let state = (otter.form != "down").then(|| match otter.is_small {
+    let role = otter.role;
+    let state = (otter.form != "down").then(|| match otter.is_small || !otter.has_tag {
         true => format!("t{}", otter.term),
-        false => words.with("otter-term", &[("term", otter.term.into())]),
+        false => words.with("term", &args![term = otter.term]),
     });
     // Most otters are followers, so that word is the one to go.
     let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
-    let tag = html! { <><tspan class="strong">{ words.with("otter-name", &[("node", otter.id.0.into())]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
+    let tag = if otter.has_tag {
+        let name = html! { <><tspan class="strong">{ words.with("otter-name", &args![node = otter.id.0]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
+        html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
+    } else {
+        let term = state.map(|it| format!(" \u{b7} {it}")).unwrap_or_default();
+        text("role", at(0.0, 46.0), format!("{}{term}", otter.id))
+    };
     let middle = (otter.ballots.len() as f64 - 1.0) / 2.0;
     let ballots = otter.ballots.iter().enumerate().map(|(place, got)| {
         html! { <circle key={place} class={classes!("ballot", got.then_some("got"))} cx={format!("{:.0}", (place as f64 - middle) * 13.0)} cy="-83" r="4.500" /> }
@@ -263,7 +255,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
             { plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }
             <path class="paws" d="M-35-16.500l4 3M35-16.500l-4 3" />
             { text("role", at(0.0, 30.0), role.unwrap_or_default()) }
-            { plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), tag) }
+            { tag }
             <g>{ for ballots }</g>
             { disk(otter) }
             { for otter.said.clone().map(|said| text("said", at(0.0, 81.0), said)) }
@@ -285,18 +277,17 @@ fn restart(words: &Words, otter: &OtterProps) -> Html {
     }
 }
 
-/// The label for screen readers.
 fn name(words: &Words, otter: &OtterProps) -> String {
     let key = match (otter.form, &otter.held) {
         ("down", _) => "stage-node-down",
         (_, Some(_)) => "stage-node-holds",
         (_, None) => "stage-node",
     };
-    let names = [
-        ("node", otter.id.0.into()),
-        ("role", words.get(otter.role()).into()),
-        ("term", otter.term.into()),
-        ("value", otter.held.clone().unwrap_or_default().into()),
+    let names = args![
+        node = otter.id.0,
+        role = words.get(otter.role),
+        term = otter.term,
+        value = otter.held.clone().unwrap_or_default()
     ];
     let said = otter.said.iter().map(|said| format!(", {said}"));
     words.with(key, &names) + &said.collect::<String>()

@@ -4,8 +4,7 @@
 mod cards;
 mod threads;
 
-use otterkeeper_sim::request::CreateMode;
-use otterkeeper_sim::service::tree::Znode;
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::layout::geometry::at;
 use otterkeeper_web_model::layout::tree::{Box, TreeLayout};
 use otterkeeper_web_model::state::{Model, Ui};
@@ -15,8 +14,7 @@ use yew::prelude::*;
 use super::otter::{form, head, hue};
 use super::raft::{Logs, waves};
 use super::text::{clipped, plate, text};
-use super::{least_text, messages, view_box};
-use crate::browser::dom;
+use super::{least_text, messages, opens_menu, view_box};
 use crate::model_handle::{ModelHandle, PanelProps};
 
 #[component]
@@ -24,7 +22,8 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
     let (handle, model) = (&props.handle, props.handle.read());
     let (layout, guests) = model.tree_layout();
     let boxes = layout.boxes.iter().map(|one| znode(&model, &layout, one));
-    let (ties, _) = model.threads(&layout, &guests);
+    let ties = model.threads(&layout, &guests);
+    let drawn = || ties.iter().filter(|_| model.shows_threads());
     let empty = layout.boxes.is_empty().then(|| {
         text(
             "small mid",
@@ -36,11 +35,20 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
         <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.stage.text_growth(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
             { waves(layout.size) }{ plate("shoal", layout.shallows.0, layout.shallows.1, 44) }
             <path class="bough" d={layout.boxes.iter().map(|one| bough(&layout, one)).collect::<String>()} />
-            <g>{ for ties.iter().map(threads::line) }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }
-            <g>{ for ties.iter().rev().map(threads::mark) }</g><g>{ for ties.iter().filter_map(threads::label) }</g>
+            <g>{ for drawn().map(threads::line) }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }
+            <g>{ threads::bells(&model, &layout, &ties) }</g><g>{ for drawn().map(threads::mark) }</g>
             { cards::cards(handle, &model, &layout, &guests) }
             { messages(handle, &model) }
         </svg>
+    }
+}
+
+/// The style that gives a client's colour to its card, its znodes and its bells. A keeps the violet
+/// that clients have elsewhere.
+pub(crate) fn colour(client: ClientId) -> String {
+    match [200, 0, 250, 150, 45, 350][client.0 as usize % 6] {
+        0 => String::new(),
+        hue => format!("--client:oklch(var(--tl) var(--tc) {hue})"),
     }
 }
 
@@ -63,16 +71,11 @@ fn bough(layout: &TreeLayout, child: &Box) -> String {
 fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
     let found = model.newest_tree().and_then(|tree| tree.get(&one.path));
     let found = found.filter(|_| !one.path.is_empty());
-    let is_ephemeral = |znode: Znode<'_>| {
-        matches!(
-            znode.mode(),
-            CreateMode::Ephemeral | CreateMode::EphemeralSequential
-        )
-    };
+    let owner = model.owner_of(&one.path);
     let is_deleted = found.is_none() && !one.path.is_empty();
     let class = classes!(
         "znode",
-        found.is_some_and(is_ephemeral).then_some("ephemeral"),
+        found.and(owner).is_some().then_some("ephemeral"),
         one.path.is_empty().then_some("count"),
         is_deleted.then_some("deleted")
     );
@@ -85,13 +88,17 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
         .filter(|data| !data.is_empty());
     let data =
         data.map(|data| sentence::stored_name(&command::show(data.get(..64).or(Some(data)))));
-    let data = data.or_else(|| is_deleted.then(|| model.words.get("tree-deleted")));
     let kind = if is_deleted { "deleted" } else { "box" };
     let name = if one.path.is_empty() {
         one.name.clone()
     } else {
         model.znode_name(&one.path)
     };
+    // The owner's letter serves those who cannot tell the colours apart.
+    let data = data
+        .filter(|data| *data != name)
+        .or_else(|| is_deleted.then(|| model.words.get("tree-deleted")))
+        .or_else(|| owner.map(sentence::client_name));
     let name = text(
         "name",
         at(0.0, if data.is_some() { -3.0 } else { 5.0 }),
@@ -103,7 +110,7 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
         one.path.clone()
     };
     html! {
-        <g {key} {class} data-testid={format!("{kind}:{}", one.path)} transform={one.middle.translate()}>
+        <g {key} {class} style={owner.map(colour)} data-testid={format!("{kind}:{}", one.path)} transform={one.middle.translate()}>
             <title>{ &one.path }</title>{ plate("plate", at(0.0, 0.0), layout.box_size, 12) }{ name }
             { for data.map(|data| text("small mid", at(0.0, 14.0), clipped(&data, 15))) }
         </g>
@@ -130,14 +137,9 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
         let member = cluster.member(*id);
         let role = member.map_or("down", |member| form(member.role));
         let spot = at(x(place), 2.0);
-        let label = words.with("otter-name", &[("node", id.0.into())]);
-        let (held, id) = (handle.clone(), *id);
-        let onkeydown = Callback::from(move |event: KeyboardEvent| {
-            if event.key() == "Enter" {
-                held.act(Ui::Menu(Some(id)));
-                dom::focus_later("menu");
-            }
-        });
+        let label = words.with("otter-name", &args![node = id]);
+        let id = *id;
+        let onkeydown = opens_menu(handle, Ui::Menu(Some(id)));
         html! {
             <g key={id.0} class={classes!("node", "little", hue(member), cluster.is_isolated(id).then_some("adrift"))} transform={format!("{} scale({:.2})", spot.translate(), apart / 84.0)}>
                 <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={role} data-term={member.map(|it| it.term.0.to_string())} tabindex="0" role="button" aria-label={label} onclick={handle.on(Ui::Menu(Some(id)))} {onkeydown}>

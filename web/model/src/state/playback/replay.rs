@@ -18,7 +18,7 @@ impl Model {
     pub fn shared_run_without_hash(&self) -> SharedRun {
         let run = &self.run;
         SharedRun::new(
-            (run.nodes, run.seed, run.lesson.clone()),
+            (run.nodes, run.seed, run.name()),
             (run.start(), run.interventions()),
             (run.sim.now(), run.sim.events()),
             None,
@@ -26,7 +26,6 @@ impl Model {
         )
     }
 
-    /// Starts to execute a shared run.
     pub fn open_run(&mut self, shared: SharedRun) {
         let mut run = match &shared.lesson {
             Some(name) => Run::of_lesson(name),
@@ -90,6 +89,7 @@ impl Model {
             }
         }
         self.show_as(&replay.view_state);
+        self.await_two_leaders();
         self.after_change();
     }
 }

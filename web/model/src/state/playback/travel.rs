@@ -3,11 +3,11 @@
 use otterkeeper_sim::base::id::{Index, NodeId, Term};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{ClientEvent, EventDetail, Packet, Sim, SimEvent, TimedAction};
+use otterkeeper_sim::sim::{ClientEvent, Packet, Sim, SimEvent, TimedAction};
 
 use crate::message::kind::kind_key;
-use crate::state::weight;
-use crate::state::{Model, Notice, Run, Travel, Until};
+
+use crate::state::{Model, Notice, Run, Travel, Until, client_event, weight};
 use crate::view_state::Selection;
 
 /// The limits of one order that executes what lies ahead: events, and virtual time.
@@ -43,15 +43,15 @@ impl Model {
                 | Travel::Undo
                 | Travel::Redo
                 | Travel::Speed(_)
-                | Travel::ToggleAutoSpeed
+                | Travel::Pace(_)
                 | Travel::Start
                 | Travel::Newest
         );
         match action {
             Travel::Play(on) => self.playback.playing = on,
             Travel::TogglePlay => self.playback.playing = !self.playback.playing,
-            Travel::Speed(speed) => self.playback.set_speed(speed),
-            Travel::ToggleAutoSpeed => self.playback.auto_speed = !self.playback.auto_speed,
+            Travel::Speed(speed) => self.playback.fix_speed(speed),
+            Travel::Pace(pace) => self.playback.pace = pace.clamp(-1, 1),
             Travel::StepForward => {
                 self.playback.playing = false;
                 self.run.step();
@@ -107,6 +107,8 @@ impl Model {
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
         self.skip_setup();
+        self.await_two_leaders();
+        self.playback.release_headline();
         self.diagram.left_edge = None;
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
@@ -254,6 +256,7 @@ impl Model {
             }
             self.run.act(one.intervention.clone());
         }
+        self.await_two_leaders();
         if 1 < press.len() {
             self.undo
                 .presses
@@ -262,17 +265,11 @@ impl Model {
     }
 
     fn watches_fired(&self) -> usize {
-        let fired = |event: &&std::rc::Rc<SimEvent>| {
-            matches!(
-                event.what,
-                EventDetail::Client {
-                    event: ClientEvent::Watch(_),
-                    ..
-                }
-            )
-        };
         let newest = self.run.journal().iter().rev().take(WATCH_EVENTS);
-        newest.filter(fired).count()
+        let events = newest.filter_map(|it| client_event(&it.what));
+        events
+            .filter(|it| matches!(it.1, ClientEvent::Watch(_)))
+            .count()
     }
 }
 

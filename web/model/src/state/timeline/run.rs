@@ -14,6 +14,7 @@ use otterkeeper_sim::sim::{
 
 use super::message_trace::{INHERITED, MessageTrace, TRACES};
 use crate::clusters;
+use crate::state::{client_event, is_in_journal};
 
 /// Events between two checkpoints at the end of a branch.
 const GAP_EVENTS: u64 = 340;
@@ -53,7 +54,6 @@ pub struct Fork {
     pub branch: usize,
 }
 
-/// A branch of the time line.
 #[derive(Clone)]
 pub struct Branch {
     /// Where it leaves its parent; `None` for the first branch.
@@ -79,11 +79,12 @@ pub struct Run {
     pub seed: u64,
     /// The lesson whose cluster this is; `None` for an ordinary cluster.
     pub lesson: Option<String>,
+    /// Whether this is the ordinary cluster of the first screen, which has no PreVote.
+    pub is_classic: bool,
     pub(crate) sim: Sim,
     /// The recording of real servers that is shown instead of the simulator.
     pub(crate) recording: Option<Recording>,
     pub branches: Vec<Branch>,
-    /// The number of the present branch.
     pub branch: usize,
     /// How many interventions of the branch lie before the present moment.
     done: usize,
@@ -97,6 +98,17 @@ impl Run {
         Self::of(clusters::plain(nodes), seed, None)
     }
 
+    /// The cluster of the first screen at its start.
+    pub(crate) fn classic(nodes: u8, seed: u64) -> Self {
+        Self::of(clusters::classic(nodes), seed, None)
+    }
+
+    /// What links call the cluster. An ordinary one with PreVote needs no name.
+    pub(crate) fn name(&self) -> Option<String> {
+        let settings = || clusters::spelled_out(&clusters::classic(self.nodes), self.seed);
+        self.lesson.clone().or(self.is_classic.then(settings))
+    }
+
     /// The cluster of a lesson at its start. An unknown name gives an ordinary cluster.
     pub(crate) fn of_lesson(name: &str) -> Self {
         match clusters::named(name) {
@@ -108,8 +120,9 @@ impl Run {
         }
     }
 
-    fn of(config: SimSettings, seed: u64, lesson: Option<String>) -> Self {
+    pub(crate) fn of(config: SimSettings, seed: u64, lesson: Option<String>) -> Self {
         let nodes = config.nodes;
+        let is_classic = config == clusters::classic(nodes);
         let sim = Sim::launch(config, seed);
         let first = Checkpoint {
             event: sim.events(),
@@ -131,7 +144,8 @@ impl Run {
         Self {
             nodes,
             seed,
-            lesson,
+            lesson: lesson.filter(|_| !is_classic),
+            is_classic,
             sim,
             recording: None,
             branches: vec![branch],
@@ -146,7 +160,6 @@ impl Run {
         self.branches[0].interventions = interventions;
     }
 
-    /// The cluster at the present moment.
     pub fn cluster(&self) -> &dyn ClusterView {
         match &self.recording {
             Some(recording) => recording,
@@ -195,7 +208,6 @@ impl Run {
         time.since(self.start())
     }
 
-    /// The present branch.
     pub fn current(&self) -> &Branch {
         &self.branches[self.branch]
     }
@@ -230,7 +242,6 @@ impl Run {
         core::mem::take(&mut self.lost)
     }
 
-    /// The interventions before the present moment.
     pub fn interventions(&self) -> &[TimedAction] {
         &self.current().interventions[..self.done]
     }
@@ -446,7 +457,7 @@ impl Run {
             }
             if event.number > branch.end_event {
                 branch.traces.extend(MessageTrace::of(&event));
-                if crate::state::is_in_journal(&event.what) {
+                if is_in_journal(&event.what) {
                     branch.journal.push(Rc::new(event));
                 }
             }
@@ -459,11 +470,8 @@ impl Run {
             let oldest = branch.journal[..JOURNAL / 4].iter().rev();
             let attached = oldest.filter(|it| {
                 matches!(
-                    it.what,
-                    EventDetail::Client {
-                        event: ClientEvent::Attached { .. },
-                        ..
-                    }
+                    client_event(&it.what),
+                    Some((_, ClientEvent::Attached { .. }))
                 )
             });
             let mut kept = Vec::from_iter(attached.take(ATTACHMENTS).cloned());
