@@ -272,6 +272,7 @@ pub struct GroupMember {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GroupEvent {
     /// The full member list, sorted by name. Emitted initially and whenever members join or leave.
+    /// A member that joins and leaves again before its data is read is left out.
     Present(Vec<GroupMember>),
     /// The server returned an error. The recipe is idle again.
     Failed(Error),
@@ -344,17 +345,20 @@ impl GroupWatcher {
                 out.ask(read(ReadKind::Data, join(&self.path, name), false));
                 self.state = Calling::Reading(names);
             }
-            None if self.is_stale => self.list(out),
             None => self.say(out),
         }
     }
 
+    /// Reports the members even if they have changed again, because a busy group never settles.
     fn say(&mut self, out: &mut Out<GroupEvent>) {
         self.state = Calling::Waiting;
         let present: Vec<GroupMember> = self.known.values().cloned().collect();
         if self.said.as_ref() != Some(&present) {
             self.said = Some(present.clone());
             out.tell(GroupEvent::Present(present));
+        }
+        if self.is_stale {
+            self.list(out);
         }
     }
 }
@@ -421,7 +425,6 @@ impl Steps for GroupWatcher {
                 self.read_on(names, out);
             }
             (Calling::Reading(names), Answer::Unknown) => self.read_on(names, out),
-            (Calling::Looking, Answer::No(Error::NoNode)) if self.is_stale => self.list(out),
             (Calling::Looking, Answer::No(Error::NoNode)) => self.say(out),
             (Calling::Looking, Answer::Yes(_)) | (Calling::Listing, Answer::Unknown) => {
                 self.list(out);
@@ -449,6 +452,44 @@ impl Steps for GroupWatcher {
         // The watch is gone with the session.
         if self.state == Calling::Waiting {
             self.list(out);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::request::{EventKind, Reply, Stat};
+
+    fn reply(watcher: &mut GroupWatcher, result: Result<Response, Error>) -> Out<GroupEvent> {
+        let (mut out, zxid) = (Out::default(), Index(0));
+        watcher.answered(&Outcome::Answered(Reply { zxid, result }), &mut out);
+        out
+    }
+
+    #[test]
+    fn members_are_reported_although_they_change_during_every_read() {
+        let mut watcher = GroupWatcher::new("/g");
+        watcher.call(&mut Out::default());
+        let change = WatchEvent {
+            kind: EventKind::NodeChildrenChanged,
+            path: "/g".into(),
+            zxid: Index(0),
+        };
+        for round in 0..3 {
+            let (stays, leaves) = (format!("a{round}{MARK}"), format!("b{round}{MARK}"));
+            let (names, stat) = ([stays.clone(), leaves].into(), Stat::default());
+            reply(&mut watcher, Ok(Response::Children { names, stat }));
+            watcher.fired(&change, &mut Out::default());
+            reply(&mut watcher, Err(Error::NoNode));
+            let out = reply(&mut watcher, Ok(Response::Data { data: None, stat }));
+            let member = GroupMember {
+                name: stays,
+                data: Bytes::new(),
+                token: stat.czxid,
+            };
+            assert_eq!(out.told, [GroupEvent::Present([member].into())]);
+            assert_eq!(out.requests, [read(ReadKind::Children, "/g".into(), true)]);
         }
     }
 }
