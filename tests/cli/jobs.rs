@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 use std::fs;
-use std::os::unix::process::ExitStatusExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::thread::sleep;
@@ -12,6 +12,7 @@ use std::time::Instant;
 use otterkeeper_tests::process::{
     Cluster, Process, Signal, binary, metric, otterkeeper, signal, skip_unless_linux, wait_until,
 };
+use rustix::process::{Pid, kill_process_group};
 
 /// A program that lets its file grow for as long as it runs.
 const WORK: &str = "while :; do echo >>$WORK_FILE; sleep 0.05; done";
@@ -196,6 +197,158 @@ fn an_entry_goes_back_when_its_work_is_ended() {
             assert_eq!(ended, Some(code), "{words:?} {program}");
         }
     }
+}
+
+#[test]
+fn an_entry_goes_back_when_the_whole_group_is_told_to_stop() {
+    if skip_unless_linux("/proc") {
+        return;
+    }
+    let bench = Bench::new();
+    assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
+    for (stop, code) in [(Signal::TERM, 0), (Signal::INT, 0), (Signal::HUP, 3)] {
+        let script = format!("trap 'exit {code}' TERM INT HUP; echo $$ >$WORK_FILE; {WORK}");
+        let mut take = Command::new(binary());
+        take.args(["queue", "take", "--set-aside", "jobs", "--", "sh", "-c"]);
+        let mut child = bench.spawn(take.arg(script).process_group(0));
+        bench.begins();
+        let work = fs::read_to_string(&bench.file).expect("the work has made it");
+        let state = |id: &str| fs::read_to_string(format!("/proc/{id}/stat")).unwrap_or_default();
+
+        // The pause makes sure that the command has exited before `otterkeeper` sees the signal.
+        signal(child.id(), Signal::STOP);
+        let own = child.id().to_string();
+        wait_until("it pauses", || state(&own), |it| it.contains(") T "));
+        kill_process_group(Pid::from_child(&child), stop).expect("the group exists");
+        wait_until(
+            "the work exits",
+            || state(work.trim()),
+            |it| it.contains(") Z "),
+        );
+        assert_eq!(child.end_with(Signal::CONT).code(), Some(code.max(1)));
+        assert!(bench.has_ended());
+        assert_eq!(bench.list("/queues/jobs/entries").len(), 1, "{stop:?}");
+        assert!(bench.list("/queues/jobs/taken").is_empty(), "{stop:?}");
+    }
+}
+
+#[test]
+fn a_crash_is_the_entrys_failure() {
+    let bench = Bench::new();
+    for crash in [Signal::SEGV, Signal::ABORT, Signal::KILL, Signal::TERM] {
+        assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
+        let script = format!("ulimit -c 0; kill -{} $$", crash.as_raw());
+        let take = [
+            "queue",
+            "take",
+            "--set-aside",
+            "jobs",
+            "--",
+            "sh",
+            "-c",
+            &script,
+        ];
+        assert_eq!(bench.run(&take), Some(128 + crash.as_raw()));
+        assert!(bench.list("/queues/jobs/entries").is_empty(), "{crash:?}");
+    }
+    assert_eq!(bench.list("/queues/jobs/failed/entries").len(), 4);
+}
+
+#[test]
+fn a_lost_claim_stops_the_command_unless_it_only_warns() {
+    let bench = Bench::new();
+    assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
+    let lose_claim = || {
+        bench.begins();
+        let claim = format!("/queues/jobs/taken/{}", bench.list("/queues/jobs/taken")[0]);
+        assert_eq!(bench.run(&["delete", &claim]), Some(0));
+    };
+    for code in [0, 3] {
+        let script = format!("trap 'exit {code}' TERM; {WORK}");
+        let take = [
+            "queue",
+            "take",
+            "--set-aside",
+            "jobs",
+            "--",
+            "sh",
+            "-c",
+            &script,
+        ];
+        let mut child = bench.start(&take);
+        lose_claim();
+        assert_eq!(child.ends().code(), Some(125));
+        assert!(bench.has_ended(), "the work goes on");
+        assert_eq!(bench.list("/queues/jobs/entries").len(), 1);
+    }
+
+    let mut take = Command::new(binary());
+    take.args([
+        "queue",
+        "take",
+        "--warn",
+        "--server",
+        bench.server(),
+        "jobs",
+    ]);
+    take.args(["--", "sh", "-c", WORK]);
+    let child = Process::logged("take", take.env("WORK_FILE", &bench.file));
+    lose_claim();
+    wait_until(
+        "it warns",
+        || child.log(),
+        |it| it.contains("lost the claim"),
+    );
+    let before = bench.worked();
+    wait_until("the work goes on", || bench.worked(), |it| *it > before + 5);
+    assert_eq!(end(child, Signal::TERM), Some(128 + Signal::TERM.as_raw()));
+}
+
+#[test]
+fn a_wait_of_zero_takes_what_is_free() {
+    let bench = Bench::new();
+    let attempt = |words: &[&str]| bench.run(&[words, &["--wait", "0", "--", "true"]].concat());
+    let (lock, elect) = (&["lock", "/a"][..], &["elect", "/a"][..]);
+    let (read, take) = (&["lock", "--read", "/a"][..], &["queue", "take", "/a"][..]);
+    assert_eq!([lock, elect, read].map(attempt), [Some(0); 3]);
+    let reader = bench.start(&[read, &["--", "sh", "-c", WORK]].concat());
+    bench.begins();
+    assert_eq!([lock, elect, read].map(attempt), [125, 125, 0].map(Some));
+    assert_eq!(bench.list("/a").len(), 1);
+    end(reader, Signal::TERM);
+    assert!(bench.has_ended());
+
+    assert_eq!(attempt(take), Some(1));
+    for value in ["one", "two"] {
+        assert_eq!(bench.run(&["queue", "put", "/a", value]), Some(0));
+    }
+    let consumer = bench.start(&[take, &["--wait", "0", "--", "sh", "-c", WORK]].concat());
+    bench.begins();
+    assert_eq!(attempt(take), Some(0));
+    // The remaining entry is claimed.
+    let refused = otterkeeper(&[take, &["--wait=0", "--server", bench.server()]].concat());
+    assert_eq!(refused.status.code(), Some(1));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("/a has no entries"));
+    end(consumer, Signal::TERM);
+}
+
+#[test]
+fn a_wait_ends_although_no_server_answers() {
+    let bench = Bench::new();
+    let _holder = bench.start(&["lock", "a", "--", "sh", "-c", WORK]);
+    bench.begins();
+    let mut lock = bench.start(&["lock", "a", "--wait", "3", "--", "true"]);
+    let mut take = bench.start(&["queue", "take", "jobs", "--wait", "3"]);
+    let is_waiting = || bench.list("/locks/a").len() == 2 || lock.try_wait().unwrap().is_some();
+    wait_until("the lock is awaited", is_waiting, |it| *it);
+    wait_until(
+        "the queue exists",
+        || bench.list("/queues"),
+        |it| !it.is_empty(),
+    );
+    signal(bench.cluster.process(0), Signal::STOP);
+    assert_eq!(lock.ends().code(), Some(125));
+    assert_eq!(take.ends().code(), Some(1));
 }
 
 #[cfg(target_os = "linux")]

@@ -322,6 +322,35 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     terminal.ends();
 }
 
+#[test]
+fn an_entry_goes_back_after_ctrl_c_whatever_its_command_does() {
+    if skip_unless_linux("a signal's sender") {
+        return;
+    }
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let run = |args: &[&str]| otterkeeper(&[args, &["--server", server]].concat()).stdout;
+    run(&["queue", "put", "jobs", "send the mail"]);
+    for (before, code) in [
+        ("trap 'exit 0' INT", 1),
+        ("trap 'exit 7' INT", 7),
+        // A shell's background process ignores Ctrl-C, and must not keep the claim.
+        ("sleep 600 & trap 'exit 0' INT", 1),
+        ("trap - INT", 130),
+    ] {
+        let mut take = Command::new(binary());
+        take.args(["queue", "take", "--set-aside", "--server", server, "jobs"]);
+        let script = format!("{before}; echo begun; while :; do :; done");
+        take.args(["--", "sh", "-c", &script]);
+        let mut terminal = Terminal::run(take);
+        terminal.shows("begun");
+        terminal.press(CONTROL_C);
+        terminal.shows("interrupted before it finished; the entry stays in the queue");
+        assert_eq!(terminal.ends(), Some(code), "{before}");
+        assert_eq!(run(&["queue", "peek", "jobs"]), b"send the mail\n");
+    }
+}
+
 /// A server's log on a terminal has no colours if `NO_COLOR` is set.
 #[test]
 fn colours_only_where_they_are_wanted() {

@@ -192,9 +192,13 @@ impl Lock {
     }
 
     /// Like [`Lock::acquire`], but emits [`LockEvent::Released`] if another contender comes first.
+    /// This also applies to an attempt that is in progress.
     pub fn try_acquire(&mut self, out: &mut Out<LockEvent>) {
         self.acquire(out);
         self.waits = false;
+        if matches!(self.state, State::Looking(..) | State::Waiting(..)) {
+            self.release(out);
+        }
     }
 
     /// Releases the lock, or cancels the attempt to acquire it. Emits [`LockEvent::Released`] unless the recipe is
@@ -476,7 +480,26 @@ const fn precedes(one: i32, other: i32) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{Kind, number, precedes};
+    use super::*;
+
+    #[test]
+    fn a_wait_can_be_turned_into_a_try() {
+        let place = Place {
+            name: "own".into(),
+            token: Index(2),
+        };
+        for state in [State::Looking, State::Waiting] {
+            let mut lock = Lock::new("/l", Kind::Exclusive, 1, Bytes::new());
+            (lock.wanted, lock.state) = (true, state(place.clone(), "/l/first".into()));
+            let mut out = Out::default();
+            lock.try_acquire(&mut out);
+            let (zxid, result) = (Index(3), Err(Error::NoNode));
+            let gone = Outcome::Answered(crate::request::Reply { zxid, result });
+            (0..2).for_each(|_| lock.answered(&gone, &mut out));
+            assert_eq!(out.requests, [delete("/l/own".into())]);
+            assert_eq!(out.told, [LockEvent::Released]);
+        }
+    }
 
     #[test]
     fn numbers_are_read_and_compared_beyond_the_overflow_of_the_counter() {

@@ -29,7 +29,7 @@ pub(crate) struct Signals {
     streams: Vec<Signal>,
     /// Records who sent each signal, which tokio does not report.
     details: Option<SignalsInfo<WithRawSiginfo>>,
-    /// The number of the last signal that `next` reported.
+    /// The number of the last signal that was noticed, or 0.
     last: i32,
 }
 
@@ -59,6 +59,17 @@ impl Signals {
             if came { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
+        self.read_details()
+    }
+
+    /// Whether any signal has arrived so far. Unlike `next`, this does not wait for the runtime to
+    /// notice it, so it includes a signal that has just ended another process of the group.
+    pub(crate) fn has_arrived(&mut self) -> bool {
+        self.read_details();
+        self.last != 0
+    }
+
+    fn read_details(&mut self) -> Sender {
         let mut sender = Sender::Terminal;
         for info in self.details.iter_mut().flat_map(SignalsInfo::pending) {
             self.last = info.si_signo;

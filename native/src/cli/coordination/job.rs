@@ -76,7 +76,7 @@ impl Job {
     }
 
     /// Whether the job was asked to end.
-    pub(crate) const fn is_ending(&self) -> bool {
+    const fn is_ending(&self) -> bool {
         self.kill_at.is_some()
     }
 
@@ -111,8 +111,8 @@ impl Job {
                     let status = status?;
                     self.status = Some(status);
                     self.report_at = Some(Instant::now() + SILENCE);
-                    // After Ctrl-C, for example, nothing else is left to wait for.
-                    if status.signal().is_some() {
+                    // After a crash or Ctrl-C, what the command has left is not worth waiting for.
+                    if status.signal().is_some() || signals.has_arrived() {
                         self.end();
                     }
                 }

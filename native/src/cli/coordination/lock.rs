@@ -1,6 +1,7 @@
 //! `otterkeeper lock`: runs a command while it holds a lock, and stops the command if another client may hold
 //! the lock.
 
+use core::future::pending;
 use core::pin::pin;
 use core::time::Duration;
 use std::ffi::OsString;
@@ -13,7 +14,7 @@ use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
 use otterkeeper_node::request::Listed;
 use otterkeeper_node::service::path;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 
 use super::job::{self, Job, cannot_run, exit_code};
 use super::options::RecipeRemote;
@@ -25,11 +26,11 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
 
-/// Exit code if the lock was not acquired, or was lost while the command ran. `timeout` and `env` use codes
-/// nearby.
-const NOT_HELD: u8 = 125;
+/// Exit code if the lock was not acquired, or if a lock or a claim was lost while the command ran.
+/// `timeout` and `env` use codes nearby.
+pub(crate) const NOT_HELD: u8 = 125;
 /// Time that the servers have to confirm that a lock, an entry or an address is given up. Without their reply, that
-/// happens when the session ends.
+/// happens when the session ends. They have as long after `--wait` to show whether something is free.
 pub(crate) const REPLY_TIME: Duration = Duration::from_secs(5);
 /// Time after which a command says that it waits.
 const SILENCE: Duration = Duration::from_secs(1);
@@ -37,7 +38,8 @@ const SILENCE: Duration = Duration::from_secs(1);
 /// Arguments of the commands that run another command under a lock.
 #[derive(clap::Args)]
 pub(crate) struct Guarded {
-    /// Give up if the lock cannot be acquired within this time, such as 10s. A plain number is in seconds.
+    /// Give up if another client still holds the lock after this time, such as 10s. A plain number
+    /// is in seconds. With 0, the lock is acquired only if it is free.
     #[arg(long, value_name = "TIME", value_parser = or_seconds)]
     wait: Option<Duration>,
     /// If the session may have expired, print a warning instead of stopping the command. The command must then pass its
@@ -105,6 +107,20 @@ pub(crate) fn name() -> Bytes {
     Bytes::from(format!("{}-{}", host.display(), std::process::id()))
 }
 
+/// Completes when the time of `--wait` is over, and never without that option.
+pub(crate) async fn elapsed(wait: Option<Duration>) {
+    match wait {
+        Some(wait) => sleep(wait).await,
+        None => pending().await,
+    }
+}
+
+/// Completes when the servers have also used up their time to answer after `--wait`.
+pub(crate) async fn overdue(wait: Option<Duration>) {
+    elapsed(wait).await;
+    sleep(REPLY_TIME).await;
+}
+
 impl Guarded {
     /// Acquires the lock and runs the command under it.
     pub(crate) fn run(
@@ -132,7 +148,8 @@ impl Guarded {
         lock: &mut Running<Lock>,
         signals: &mut Signals,
     ) -> Result<Index, Failure> {
-        let limit = self.wait.and_then(|wait| Instant::now().checked_add(wait));
+        let (mut elapsed, mut overdue) = (pin!(elapsed(self.wait)), pin!(overdue(self.wait)));
+        let mut is_waiting = true;
         let mut silence = pin!(sleep(SILENCE));
         let mut is_told = false;
         let path = lock.recipe().path().to_owned();
@@ -140,9 +157,20 @@ impl Guarded {
         loop {
             tokio::select! {
                 biased;
+                // A command that starts after Ctrl-C would never learn of it.
+                _ = signals.next() => {
+                    release(lock).await;
+                    return Err(Failure::Reported(NOT_HELD));
+                }
                 event = lock.next_event() => match event {
                     Some(LockEvent::Acquired { token }) => return Ok(token),
                     Some(LockEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
+                    Some(LockEvent::Released) => {
+                        print_error(&format!(
+                            "{path} is held by another client; increase --wait, or run `otterkeeper ls {path}` to see who is waiting"
+                        ));
+                        return Err(Failure::Reported(NOT_HELD));
+                    }
                     Some(_) => {}
                     None => return Err(closed(&session.client).into()),
                 },
@@ -150,22 +178,20 @@ impl Guarded {
                     let event = event?;
                     session.report_connection(&event);
                 }
-                () = &mut silence, if !is_told => {
+                // The lock may be free, with the reply still in flight.
+                () = &mut elapsed, if is_waiting => {
+                    is_waiting = false;
+                    lock.send(Lock::try_acquire);
+                }
+                () = &mut overdue => {
+                    print_error(&format!("{path} was not acquired: the servers did not answer in time"));
+                    return Err(Failure::Reported(NOT_HELD));
+                }
+                () = &mut silence, if is_waiting && !is_told => {
                     is_told = true;
                     let holder = holder(session, &path).await.unwrap_or_default();
                     let holder = crate::cli::console::terminal::for_stderr(&holder);
                     eprintln!("waiting for {path}{holder}; press Ctrl-C to cancel");
-                }
-                () = sleep_until(limit.unwrap_or_else(Instant::now)), if limit.is_some() => {
-                    release(lock).await;
-                    print_error(&format!(
-                        "{path} is held by another client; increase --wait, or run `otterkeeper ls {path}` to see who is waiting"
-                    ));
-                    return Err(Failure::Reported(NOT_HELD));
-                }
-                _ = signals.next() => {
-                    release(lock).await;
-                    return Err(Failure::Reported(NOT_HELD));
                 }
             }
         }

@@ -1,0 +1,228 @@
+//! `otterkeeper queue take`: claims an entry, runs a command on it, and decides what becomes of it.
+
+use core::pin::pin;
+use core::time::Duration;
+use std::collections::HashSet;
+use std::ffi::OsString;
+use std::process::{ExitCode, Stdio};
+
+use otterkeeper_client::EntryGuard;
+use otterkeeper_node::request::Error;
+use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
+use tokio::time::{sleep, timeout};
+
+use crate::cli::args::payload::in_json;
+use crate::cli::args::time_spans::or_seconds;
+use crate::cli::console::failure::{FAILED, Failure};
+use crate::cli::console::signals::Signals;
+use crate::cli::console::terminal::print_error;
+use crate::cli::coordination::job::{self, Job, exit_code, not_started};
+use crate::cli::coordination::lock::{NOT_HELD, REPLY_TIME, elapsed, name, overdue, place};
+use crate::cli::coordination::options::RecipeRemote;
+use crate::cli::remote::Session;
+use crate::cli::remote::listing::children;
+
+/// Time between two checks for a free entry, once `--wait` is over.
+const POLL: Duration = Duration::from_millis(100);
+
+#[derive(clap::Args)]
+pub(super) struct Args {
+    #[command(flatten)]
+    remote: RecipeRemote,
+    /// Give up if no entry is free after this time, such as 10s. A plain number is in seconds.
+    /// With 0, an entry is taken only if one is free now.
+    #[arg(long, value_name = "TIME", value_parser = or_seconds)]
+    wait: Option<Duration>,
+    /// If the command fails or crashes, move the entry to the queue NAME/failed, so that others can
+    /// run. The entry stays if the command could not start or was stopped.
+    #[arg(long, requires = "command")]
+    set_aside: bool,
+    /// If the claim may have been lost, print a warning instead of stopping the command. The
+    /// command must then pass its fencing token to every resource it modifies.
+    #[arg(long, requires = "command")]
+    warn: bool,
+    /// Queue name (under /queues) or absolute path.
+    #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
+    path: String,
+    /// Command that processes the entry. It receives the fencing token in the environment variable
+    /// OTTERKEEPER_TOKEN, and the entry's name in OTTERKEEPER_ENTRY.
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+}
+
+pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    args.remote.run(async |session| {
+        let mut signals = Signals::listen();
+        let mut entry = claim(session, &args.path, args.wait, &mut signals).await?;
+        if args.command.is_empty() {
+            let about = json!({ "name": entry.name(), "token": entry.token().to_string() });
+            show(session, entry.value(), about)?;
+        } else if let Err(undone) = work(&args.command, args.warn, &mut entry, &mut signals).await {
+            let fate = put_back(entry, args.set_aside && undone.has_failed).await?;
+            let program = args.command[0].to_string_lossy();
+            print_error(&format!("{program}: {}; the entry {fate}", undone.why));
+            return Err(Failure::Reported(undone.code));
+        }
+        finish(entry, &mut signals).await
+    })
+}
+
+/// Waits for an entry. After `wait`, it continues only for as long as one is free.
+async fn claim(
+    session: &mut Session<'_>,
+    path: &str,
+    wait: Option<Duration>,
+    signals: &mut Signals,
+) -> Result<EntryGuard, Failure> {
+    let client = session.client.clone();
+    let name = String::from_utf8_lossy(&name()).into_owned();
+    let mut taking = pin!(client.take(path, &name));
+    let give_up = async {
+        let mut elapsed = pin!(elapsed(wait));
+        loop {
+            tokio::select! {
+                biased;
+                () = &mut elapsed => break,
+                event = session.next() => session.report_connection(&event?),
+            }
+        }
+        // If this check is refused, so is the claim, which then reports the cause.
+        while has_free_entry(session, path).await.unwrap_or(true) {
+            sleep(POLL).await;
+        }
+        Err(session.refuse(Error::NoNode, &format!("{path} has no entries")))
+    };
+    tokio::select! {
+        biased;
+        // A command that starts after Ctrl-C would never learn of it. A claim ends with the session.
+        _ = signals.next() => return Err(signals.failure()),
+        entry = &mut taking => return Ok(entry?),
+        failure = give_up => return failure,
+        () = overdue(wait) => {}
+    }
+    let why = format!("no entry of {path} was taken: the servers did not grant a claim in time");
+    Err(session.refuse(Error::NoNode, &why))
+}
+
+/// Whether the queue has an entry that no other session has claimed.
+async fn has_free_entry(session: &Session<'_>, path: &str) -> Result<bool, Failure> {
+    let list = async |folder: &str, count: usize| match children(
+        session,
+        &format!("{path}/{folder}"),
+        false,
+        count,
+    )
+    .await
+    {
+        Err(failure) if failure.is(Error::NoNode) => Ok(Vec::new()),
+        listed => listed,
+    };
+    let claims = list("taken", usize::MAX).await?.into_iter();
+    let others = claims.filter(|it| it.stat.ephemeral_owner != session.client.session());
+    let taken: HashSet<String> = others.map(|it| it.name).collect();
+    let entries = list("entries", taken.len() + 1).await?;
+    Ok(entries.iter().any(|it| !taken.contains(&it.name)))
+}
+
+/// Prints an entry: its data as it is, or in JSON with what `about` says of it.
+pub(super) fn show(session: &Session<'_>, data: &[u8], mut about: Value) -> Result<(), Failure> {
+    about["data"] = in_json(data);
+    session.print_bytes(data)?;
+    session.print_or_json("", &about)
+}
+
+/// Why a job is not done.
+struct Undone {
+    why: String,
+    code: u8,
+    /// Whether the command failed by itself, so that the entry may be to blame.
+    has_failed: bool,
+}
+
+/// Runs a command with the entry as its input. A lost claim stops it, unless this only `warns`.
+async fn work(
+    words: &[OsString],
+    warns: bool,
+    entry: &mut EntryGuard,
+    signals: &mut Signals,
+) -> Result<(), Undone> {
+    let cut_short = |why, code| Undone {
+        why,
+        code,
+        has_failed: false,
+    };
+    let mut command = job::command(words);
+    command
+        .env("OTTERKEEPER_TOKEN", entry.token().to_string())
+        .env("OTTERKEEPER_ENTRY", entry.name())
+        .stdin(Stdio::piped());
+    let mut job = Job::start(&mut command)
+        .map_err(|error| cut_short(error.to_string(), not_started(&error)))?;
+    if let Some(mut input) = job.take_input() {
+        let value = entry.value().clone();
+        // The command need not read its input.
+        tokio::spawn(async move { input.write_all(&value).await });
+    }
+    let mut is_stopped = false;
+    let ended = tokio::select! {
+        biased;
+        ended = job.ended(signals) => ended,
+        () = entry.lost() => {
+            print_error("may have lost the claim on the entry; another consumer may take it again");
+            if !warns {
+                is_stopped = true;
+                job.end();
+            }
+            job.ended(signals).await
+        }
+    };
+    let status = ended.map_err(|error| cut_short(error.to_string(), FAILED))?;
+    // Many programs exit with 0 when they are asked to stop, so the status comes last.
+    if is_stopped {
+        Err(cut_short("stopped before it finished".into(), NOT_HELD))
+    } else if signals.has_arrived() {
+        let why = "interrupted before it finished";
+        Err(cut_short(why.into(), exit_code(status).max(FAILED)))
+    } else if status.success() {
+        Ok(())
+    } else {
+        Err(Undone {
+            why: status.to_string(),
+            code: exit_code(status),
+            has_failed: true,
+        })
+    }
+}
+
+/// Returns what became of the entry. Without a reply, the claim ends with the session.
+async fn put_back(entry: EntryGuard, sets_aside: bool) -> Result<&'static str, Failure> {
+    if !sets_aside {
+        let _ = timeout(REPLY_TIME, entry.give_back()).await;
+        return Ok("stays in the queue");
+    }
+    let moved = timeout(REPLY_TIME, entry.set_aside()).await;
+    if moved.unwrap_or(Ok(false))? {
+        Ok("was set aside")
+    } else {
+        Ok("may still be in the queue")
+    }
+}
+
+/// Deletes the entry, whose work is done.
+async fn finish(entry: EntryGuard, signals: &mut Signals) -> Result<(), Failure> {
+    let why = tokio::select! {
+        biased;
+        is_finished = entry.finish() => {
+            if is_finished? {
+                return Ok(());
+            }
+            "the session expired, or the claim was deleted,"
+        }
+        _ = signals.next() => "this command was interrupted",
+    };
+    print_error(&format!(
+        "{why} before the entry was deleted; another consumer may take it again"
+    ));
+    Err(Failure::Reported(1))
+}
