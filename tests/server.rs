@@ -26,3 +26,4 @@ mod slow_members;
 mod snapshots;
 mod stays_up;
 mod websocket;
+mod workers;

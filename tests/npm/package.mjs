@@ -10,6 +10,7 @@ import { app, handover, install, run, secureSettings, stage, start, tool } from 
 await install();
 await import(join(app, "kit.mjs"));
 await import(join(app, "recipes.mjs"));
+await import(join(app, "workers.mjs"));
 
 const secure = await secureSettings();
 const node = process.execPath;
@@ -18,12 +19,13 @@ const blocks = (page, language) =>
   Array.from(read(page).matchAll(new RegExp("```" + language + "\n(.*?)```", "gs")), (it) => it[1]);
 const save = (name, text) => (writeFileSync(join(app, name), text), name);
 
-function staged(name, body) {
+function staged(name, body, settings) {
   test(name, { timeout: 180_000 }, async (context) => {
     // A debug server on a busy machine can stall for longer than the default timeout.
     const servers = await stage({
       OTTERKEEPER_ELECTION_MIN_MS: name.includes("first lock") ? "600" : "2000",
       ...(name.includes("Kazoo") && { OTTERKEEPER_CONFIG: secure }),
+      ...settings,
     });
     context.after(servers.stop);
     await body(servers);
@@ -140,6 +142,24 @@ staged("the manual's samples run", async (stage) => {
     await run(node, [save(`sample-${index}.mjs`, whole)], { SERVERS: stage.addresses.http.join() });
   }
 });
+
+staged(
+  "the manual's worker survives a rate limit, quotas and a killed leader",
+  async (stage) => {
+    const { QUEUE, underPressure } = await import(join(app, "pressure.mjs"));
+    const command = (...words) =>
+      run(tool("BIN"), [...words, "--server", stage.addresses.http[0]]);
+    for (const [folder, count] of Object.entries({ entries: "11", taken: "5" })) {
+      await command("create", "--parents", `${QUEUE}/${folder}`);
+      await command("quota", "set", `${QUEUE}/${folder}`, "--hard-count", count);
+    }
+    const sample = blocks("docs/javascript.md", "js").find((it) => it.includes("client.work("));
+    const [worker] = sample.split("\n\n");
+    const module = `export default (client, save) => { ${worker} return working; };`;
+    await underPressure(stage, (await import(join(app, save("worker.mjs", module)))).default);
+  },
+  { OTTERKEEPER_CONFIG: secure, OTTERKEEPER_REQUESTS_PER_SECOND: "40" },
+);
 
 const GUIDE = "docs/getting-started.md";
 

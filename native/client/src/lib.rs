@@ -23,7 +23,7 @@
 //! |---|---|
 //! | locks | [`Client::lock`], [`Client::try_lock`], [`LockGuard::transaction`] |
 //! | elections | [`Client::elect`], [`Client::leader`], [`Client::watch_leader`] |
-//! | queues | [`Client::enqueue`], [`Client::take`], [`Client::shutdown`] |
+//! | queues | [`Client::enqueue`], [`Client::work`], [`Client::take`], [`Client::shutdown`] |
 //! | groups | [`Client::join`], [`Client::members`] |
 //! | settings | [`Client::settings`], [`Client::update_settings`] |
 //! | subtrees | [`Client::ensure_path`], [`Client::delete_tree`] |
@@ -85,6 +85,7 @@ mod settings;
 mod subtree;
 mod task;
 mod transaction;
+mod work;
 
 pub use otterkeeper_protocol::base::id::{Index as Zxid, SessionId};
 pub use otterkeeper_protocol::client::{Event, Outcome};
@@ -119,6 +120,7 @@ pub use self::running::{Running, unique};
 pub use self::service::{Registration, ServiceEvent, ServiceWatch};
 pub use self::settings::SettingsReader;
 pub use self::transaction::Transaction;
+pub use self::work::{Job, WorkOptions};
 #[doc(hidden)]
 #[allow(deprecated)]
 pub use crate::compat::{Options, ServiceSeen, Watch};

@@ -39,6 +39,7 @@ const waits = [
   drain(client.status()),
   drain(client.watchConfig("/c")),
   client.take("/q", assert.fail),
+  client.work("/q", assert.fail),
 ].map((it) => assert.rejects(it, { code: "CLOSED", message: /reset or replaced/ }));
 isReplaced = true;
 await Promise.all([old.stop(), ...waits]);

@@ -11,3 +11,6 @@ export const token: bigint = await client.lock("/a", ({ token }) => token);
 export const leader: number = await simulate((cluster) => cluster.killLeader());
 // @ts-expect-error: there is no such mode.
 await client.create("/a", "", { mode: "temporary" });
+await client.work("/q", (job) => job.text.length, { concurrency: 2, onError: (_, job) => job.name });
+// @ts-expect-error: a job has no attempts.
+await client.work("/q", (job) => job.attempts);

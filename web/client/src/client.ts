@@ -39,12 +39,14 @@ import type {
   TimeoutClock,
   WaitOptions,
   WatchEvent,
+  WorkOptions,
   WriteOptions,
   Znode,
   ZnodeOptions,
 } from "./types.js";
 import { Stream, abortable } from "./waiting.js";
 import { Watches } from "./watches.js";
+import { runWorkers } from "./workers.js";
 
 const CLOSE_LIMIT = 3000;
 
@@ -106,7 +108,7 @@ export class Client {
   }
 
   /**
-   * Closes the client once the running callbacks of `take` have ended, or `signal` aborts.
+   * Closes the client once the running jobs of `work` and `take` have ended, or `signal` aborts.
    * Meanwhile, `take` rejects and everything else works. Returns whether all jobs ended in time.
    */
   async shutdown(options?: Abortable): Promise<boolean> {
@@ -348,6 +350,15 @@ export class Client {
   /** Waits for a queue's first entry. It is deleted if `work` succeeds, and put back otherwise. */
   async take<T>(path: string, work: Work<T, Job>, options: WaitOptions = {}): Promise<T> {
     return this.#queues.take(path, work, known(options, "name signal waitSignal"));
+  }
+
+  /**
+   * Runs `handler` on a queue's entries until `shutdown()` or `close()`. An entry is deleted if the
+   * handler returns and set aside if it throws, but goes back if `job.signal` has aborted by then.
+   * Rejects, after the running jobs, if the servers refuse a request or the client fails.
+   */
+  async work(path: string, handler: Work<unknown, Job>, options: WorkOptions = {}): Promise<void> {
+    return runWorkers(this.#queues, path, handler, known(options, "concurrency name onError"));
   }
 
   /** Yields a consistent snapshot of a configuration, at first and after changes. */

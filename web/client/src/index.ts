@@ -33,6 +33,7 @@ export type {
   Value,
   WaitOptions,
   WatchEvent,
+  WorkOptions,
   WriteOptions,
   Znode,
   ZnodeOptions,

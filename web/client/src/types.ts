@@ -139,6 +139,15 @@ export interface LockOptions extends WaitOptions {
   temporary?: boolean;
 }
 
+export interface WorkOptions {
+  /** How many jobs run at a time: 1 by default, and at most 10,000. */
+  concurrency?: number;
+  /** Tells operators who the worker is. */
+  name?: string;
+  /** Receives the error of a job that failed by itself. By default, it goes to `console.error`. */
+  onError?: (error: unknown, job: Job) => unknown;
+}
+
 /** The result of `tryLock`. */
 export type Attempt<T> = { acquired: true; value: T } | { acquired: false; value?: undefined };
 

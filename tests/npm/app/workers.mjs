@@ -1,0 +1,124 @@
+// `work`, on the simulator.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulate } from "otterkeeper/testing";
+import { latest, simulated, times } from "./simulated.mjs";
+
+const fill = async (client, ...texts) => {
+  for (const text of texts) await client.enqueue("/q", text);
+};
+const entries = (client) => client.children("/q/entries", latest);
+const failed = (client) => client.exists("/q/failed", latest);
+
+simulated("work sets aside the jobs that fail, and reports them", async (a, b, cluster) => {
+  await fill(a, "throws", "good", "finishes and throws", "sets itself aside");
+  const errors = [];
+  const handler = async (job) => {
+    if (job.text.includes("finishes")) await job.finish();
+    if (job.text.includes("aside")) await job.setAside();
+    if (job.text.includes("throws")) throw new Error(job.text);
+  };
+  const working = a.work("/q", handler, { onError: (error) => errors.push(error.message) });
+  await cluster.advance(5000);
+  assert.deepEqual(errors, ["throws", "finishes and throws"]);
+  assert.deepEqual(await entries(b), []);
+  for (const text of ["throws", "sets itself aside"])
+    assert.equal(await b.take("/q/failed", (job) => job.text), text);
+  assert.deepEqual(await b.children("/q/failed/entries", latest), []);
+  await Promise.all([a.shutdown(), working]);
+});
+
+simulated("a shutdown lets work finish its jobs, and start no more", async (a, b, cluster) => {
+  await fill(a, ...times(20, String));
+  let started = 0;
+  const working = a.work("/q", () => (started++, a.clock.sleep(5000)), { concurrency: 15 });
+  await cluster.advance(2000);
+  assert.deepEqual(await Promise.all([a.shutdown(), working]), [true, undefined]);
+  assert.deepEqual([started, (await entries(b)).length], [15, 5]);
+});
+
+for (const [reaction, react] of Object.entries({
+  throws: () => assert.fail("the request was cancelled"),
+  returns: () => {},
+}))
+  simulated(`work keeps a job whose handler ${reaction} on an abort`, async (a, b, cluster) => {
+    await fill(a, "job");
+    const [name] = await entries(b);
+    const tokens = [];
+    const handler = ({ token, signal }) =>
+      (tokens.push(token), a.clock.sleep(Infinity, { signal }).catch(react));
+    const working = a.work("/q", handler, { onError: assert.ifError });
+    const outage = async (ms) => {
+      cluster.disconnect(a);
+      await cluster.advance(ms);
+      cluster.reconnect(a);
+    };
+    await cluster.advance(1000);
+    for (const harm of [
+      () => b.delete(`/q/taken/${name}`),
+      () => outage(8000),
+      () => outage(60_000),
+      () => cluster.expire(a),
+    ]) {
+      const before = tokens.length;
+      await harm();
+      await cluster.advance(30_000);
+      assert.ok(tokens.length === before + 1 && tokens.at(-1) > tokens.at(-2), `${harm}`);
+    }
+    assert.equal(await a.shutdown({ signal: a.clock.timeout(1000) }), false);
+    await working;
+    assert.deepEqual([await entries(b), await failed(b)], [[name], undefined]);
+  });
+
+simulated("work ends quietly if a shutdown cuts off a verdict", async (a, _, cluster) => {
+  await fill(a, "job");
+  const working = a.work("/q", (job) => (cluster.disconnect(a), job.setAside()));
+  await cluster.advance(1000);
+  assert.equal(await a.shutdown({ signal: a.clock.timeout(1000) }), false);
+  await working;
+});
+
+simulated("a refusal ends work, after its running jobs", async (a, b) => {
+  await fill(a, "slow", "fails");
+  await a.create("/q/failed", "", { acl: [{ scheme: "world", id: "anyone", permissions: "r" }] });
+  const handler = ({ text }) => (text === "slow" ? a.clock.sleep(3000) : assert.fail());
+  const working = a.work("/q", handler, { concurrency: 2, onError() {} });
+  await assert.rejects(working, { code: "NO_AUTH", path: "/q/failed/entries" });
+  assert.equal(await b.take("/q", (job) => job.text), "fails");
+  assert.deepEqual(await entries(b), []);
+});
+
+simulated("work checks its arguments before it takes a job", async (a) => {
+  await fill(a, "job");
+  await assert.rejects(a.work("/q", { concurrency: 2 }), TypeError);
+  await assert.rejects(a.work("/q", assert.fail, { onError: "log" }), TypeError);
+  await assert.rejects(a.work("/q", assert.fail, { retries: 3 }), /unknown option "retries"/);
+  await assert.rejects(a.work("q", assert.fail), { code: "BAD_ARGUMENTS" });
+  for (const concurrency of [0, 1.5, Infinity])
+    await assert.rejects(a.work("/q", assert.fail, { concurrency }), RangeError);
+  assert.equal((await entries(a)).length, 1);
+});
+
+test("under random faults, work does every healthy job and sets aside only the others", async () => {
+  const story = async (cluster) => {
+    const clients = await Promise.all(times(2, () => cluster.connect()));
+    const isBad = (text) => text % 10 === 0;
+    await fill(clients[0], ...times(60, String));
+    const done = new Set();
+    const handler = async ({ text, signal }, { clock }) => {
+      await clock.sleep(20_000 * cluster.random() ** 2, { signal });
+      assert.ok(!isBad(text));
+      done.add(text);
+    };
+    const options = { concurrency: 3, onError: (_, job) => assert.ok(isBad(job.text)) };
+    const working = clients.map((it) => it.work("/q", (job) => handler(job, it), options));
+    const emptied = async () => {
+      while ((await entries(clients[0]).catch(() => [""])).length > 0) await cluster.advance(2000);
+    };
+    await Promise.race([emptied(), ...working]);
+    assert.equal(done.size, 54);
+    await Promise.all([...clients.map((it) => it.shutdown()), ...working]);
+  };
+  for (let seed = 1; seed <= 10; seed++) await simulate(story, { seed, faults: true });
+});

@@ -1,0 +1,254 @@
+//! The Rust client's `work`, against real servers with TLS.
+
+use core::cell::{Cell, RefCell};
+use core::future::pending;
+use core::sync::atomic::{AtomicUsize, Ordering};
+use core::time::Duration;
+
+use futures_util::future::join_all;
+use otterkeeper_client::{
+    Acl, Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, Job, WorkOptions,
+};
+use otterkeeper_tests::process::{Cluster, Signal, signal, wait_until_async};
+use tokio::sync::{Barrier, Notify};
+use tokio::time::sleep;
+
+use super::guards::{run, wait_for_children};
+
+const LIMIT: Duration = Duration::from_secs(30);
+
+async fn connect(cluster: &Cluster, session_timeout: Duration) -> Client {
+    let options = ConnectOptions::new(cluster.servers().split(','))
+        .tls(cluster.credentials().tls())
+        .session_timeout(session_timeout)
+        .connect_timeout(LIMIT);
+    Client::connect(options).await.unwrap()
+}
+
+async fn fill(client: &Client, values: &[&'static str]) {
+    for value in values {
+        client.enqueue("/q", *value).await.unwrap();
+    }
+}
+
+async fn wait_for(what: &str, condition: impl Fn() -> bool) {
+    wait_until_async(what, async || condition(), |is_met| *is_met).await;
+}
+
+async fn succeed(_: Job) -> Result<(), &'static str> {
+    Ok(())
+}
+
+#[test]
+fn jobs_that_fail_or_panic_are_set_aside() {
+    static LOGGED: AtomicUsize = AtomicUsize::new(0);
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, LIMIT).await;
+        fill(&client, &["fails", "good", "panics", "good"]).await;
+        let (worker, good) = (client.clone(), String::from("good"));
+        // The future can move to another thread, with a handler that owns what it uses.
+        let working = tokio::spawn(async move {
+            let handler = async move |job: Job| {
+                assert_ne!(job.value, "panics");
+                (job.value == good).then_some(()).ok_or("not good")
+            };
+            let options = WorkOptions::new("").on_error(|_, _| {
+                LOGGED.fetch_add(1, Ordering::Relaxed);
+            });
+            worker.work("/q", handler, options).await
+        });
+        wait_for_children(&client, "/q/entries", 0).await;
+        for value in ["fails", "panics"] {
+            let job = client.take("/q/failed", "").await.unwrap();
+            assert_eq!(job.value(), value);
+            assert_eq!(job.finish().await, Ok(true));
+        }
+        assert_eq!(LOGGED.load(Ordering::Relaxed), 2);
+        assert!(client.shutdown(LIMIT).await);
+        assert_eq!(working.await.unwrap(), Ok(()));
+    });
+}
+
+#[test]
+fn a_shutdown_lets_the_running_jobs_finish_and_starts_no_more() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let (client, observer) = (
+            connect(&cluster, LIMIT).await,
+            connect(&cluster, LIMIT).await,
+        );
+        fill(&client, &["job"; 5]).await;
+        let (started, resumed) = (Barrier::new(4), Barrier::new(4));
+        let handler = async |job| {
+            started.wait().await;
+            resumed.wait().await;
+            succeed(job).await
+        };
+        let stop = async {
+            started.wait().await;
+            tokio::join!(biased; client.clone().shutdown(LIMIT), resumed.wait()).0
+        };
+        let working = client.work("/q", handler, WorkOptions::new("").concurrency(3));
+        assert_eq!(tokio::join!(working, stop), (Ok(()), true));
+        assert_eq!(observer.get_children("/q/entries").await.unwrap().len(), 2);
+    });
+}
+
+#[test]
+fn a_job_is_cancelled_but_not_set_aside_by_a_lost_claim_an_outage_or_a_late_shutdown() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, Duration::from_secs(6)).await;
+        let operator = connect(&cluster, LIMIT).await;
+        let name = client.enqueue("/q", "job").await.unwrap();
+        let (tokens, running) = (RefCell::new(Vec::new()), Cell::new(false));
+        let handler = async |job: Job| {
+            running.set(true);
+            let _running = Running(&running);
+            tokens.borrow_mut().push(job.token);
+            pending::<Result<(), &str>>().await
+        };
+        let disturb = async {
+            wait_for("the job starts", || tokens.borrow().len() == 1).await;
+            operator
+                .delete(&format!("/q/taken/{name}"), None)
+                .await
+                .unwrap();
+            wait_for("the job starts again", || tokens.borrow().len() == 2).await;
+            signal(cluster.process(0), Signal::STOP);
+            wait_for("the job is cancelled", || !running.get()).await;
+            signal(cluster.process(0), Signal::CONT);
+            wait_for("the job starts after the outage", || running.get()).await;
+            client.clone().shutdown(Duration::ZERO).await
+        };
+        let working = client.work("/q", handler, WorkOptions::new(""));
+        assert_eq!(tokio::join!(working, disturb), (Ok(()), false));
+        assert!(tokens.borrow().is_sorted_by(|a, b| a < b));
+        assert_eq!(operator.get_children("/q/entries").await, Ok(vec![name]));
+        assert_eq!(operator.exists("/q/failed").await, Ok(None));
+    });
+}
+
+/// Clears a flag when it is dropped.
+struct Running<'a>(&'a Cell<bool>);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        self.0.set(false);
+    }
+}
+
+#[test]
+fn a_refusal_ends_the_work_after_the_running_jobs() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, LIMIT).await;
+        let none = client.work("/q", succeed, WorkOptions::new("").concurrency(0));
+        assert_eq!(
+            none.await,
+            Err(ClientError::Refused(Error::BadArguments, "/q".into()))
+        );
+
+        fill(&client, &["slow", "fails"]).await;
+        let closed = vec![Acl {
+            perms: Acl::READ,
+            ..Acl::open()
+        }];
+        let failed = client.create_with_acl("/q/failed", "", CreateMode::Persistent, closed);
+        failed.await.unwrap();
+        let has_failed = Notify::new();
+        let handler = async |job: Job| {
+            if job.value == "fails" {
+                has_failed.notify_one();
+                return Err("it cannot be set aside");
+            }
+            has_failed.notified().await;
+            wait_for_children(&client, "/q/taken", 1).await;
+            Ok(())
+        };
+        let options = WorkOptions::new("").concurrency(2);
+        let error = client.work("/q", handler, options).await.unwrap_err();
+        assert!(
+            matches!(error, ClientError::Refused(Error::NoAuth, _)),
+            "{error}"
+        );
+        assert_eq!(client.take("/q", "").await.unwrap().value(), "fails");
+    });
+}
+
+#[test]
+fn work_fails_if_the_cluster_has_lost_its_data() {
+    let mut cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, Duration::from_secs(4)).await;
+        fill(&client, &["job"; 50]).await;
+        cluster.kill(0);
+        cluster.wipe(0, false);
+        cluster.run(0);
+        let ended = client.work("/q", succeed, WorkOptions::new("")).await;
+        assert_eq!(ended.unwrap_err().kind(), ErrorKind::Closed);
+    });
+}
+
+#[test]
+fn the_manuals_worker_survives_a_rate_limit_quotas_and_a_killed_leader() {
+    const JOBS: usize = 60;
+    let mut cluster = Cluster::start_secure(3, "requests-per-second = 40");
+    for (path, count) in [("/q/entries", 11), ("/q/taken", 5)] {
+        cluster.command(0, &format!("create --parents {path}"));
+        cluster.command(0, &format!("quota set {path} --hard-count {count}"));
+    }
+    let leader = cluster.wait_for_leader();
+    run(async {
+        let (client, producer) = (
+            connect(&cluster, LIMIT).await,
+            connect(&cluster, LIMIT).await,
+        );
+        let (saved, was_full) = (RefCell::new(Vec::new()), Cell::new(false));
+        let save = async |job: Job| {
+            wait_for("the queue is at its quota", || was_full.get()).await;
+            saved.borrow_mut().push(job.name.clone());
+            succeed(job).await
+        };
+        let produce = async {
+            let mut names = Vec::new();
+            while names.len() < JOBS {
+                match producer.enqueue("/q", "job").await {
+                    Ok(name) => names.push(name),
+                    Err(ClientError::Refused(Error::QuotaExceeded, _)) => {
+                        was_full.set(true);
+                        sleep(Duration::from_millis(100)).await;
+                    }
+                    Err(error) => panic!("{error}"),
+                }
+            }
+            names
+        };
+        let disturb = async {
+            // Plain calls use up the allowance that the worker shares with them.
+            let flood = async || join_all((0..100).map(|_| client.exists("/"))).await;
+            for done in [JOBS / 6, JOBS / 3, JOBS / 2] {
+                wait_for("more jobs are done", || saved.borrow().len() >= done).await;
+                let throttled = Err(ClientError::Refused(Error::ThrottledOp, "/".into()));
+                wait_until_async("a refusal", flood, |it| it.contains(&throttled)).await;
+                if done == JOBS / 3 {
+                    cluster.kill(leader);
+                }
+            }
+            wait_for("all jobs are done", || saved.borrow().len() >= JOBS).await;
+            client.clone().shutdown(LIMIT).await
+        };
+        let working = async {
+            let options = WorkOptions::new("saver").concurrency(10);
+            client.work("/q", save, options).await.unwrap();
+        };
+        let ((), names, is_drained) = tokio::join!(working, produce, disturb);
+        assert!(is_drained);
+        saved.borrow_mut().sort();
+        assert_eq!(*saved.borrow(), names);
+    });
+    let survivor = (leader + 1) % 3;
+    assert_eq!(cluster.command(survivor, "queue list /q"), "");
+    assert_eq!(cluster.command(survivor, "ls /q").trim(), "entries\ntaken");
+}
