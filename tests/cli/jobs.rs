@@ -16,6 +16,8 @@ use rustix::process::{Pid, kill_process_group};
 
 /// A program that lets its file grow for as long as it runs.
 const WORK: &str = "while :; do echo >>$WORK_FILE; sleep 0.05; done";
+/// Takes an entry for a script, which follows.
+const SET_ASIDE: &[&str] = &["queue", "take", "--set-aside", "jobs", "--", "sh", "-c"];
 
 struct Bench {
     cluster: Cluster,
@@ -209,8 +211,7 @@ fn an_entry_goes_back_when_the_whole_group_is_told_to_stop() {
     for (stop, code) in [(Signal::TERM, 0), (Signal::INT, 0), (Signal::HUP, 3)] {
         let script = format!("trap 'exit {code}' TERM INT HUP; echo $$ >$WORK_FILE; {WORK}");
         let mut take = Command::new(binary());
-        take.args(["queue", "take", "--set-aside", "jobs", "--", "sh", "-c"]);
-        let mut child = bench.spawn(take.arg(script).process_group(0));
+        let mut child = bench.spawn(take.args(SET_ASIDE).arg(script).process_group(0));
         bench.begins();
         let work = fs::read_to_string(&bench.file).expect("the work has made it");
         let state = |id: &str| fs::read_to_string(format!("/proc/{id}/stat")).unwrap_or_default();
@@ -238,16 +239,7 @@ fn a_crash_is_the_entrys_failure() {
     for crash in [Signal::SEGV, Signal::ABORT, Signal::KILL, Signal::TERM] {
         assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
         let script = format!("ulimit -c 0; kill -{} $$", crash.as_raw());
-        let take = [
-            "queue",
-            "take",
-            "--set-aside",
-            "jobs",
-            "--",
-            "sh",
-            "-c",
-            &script,
-        ];
+        let take = [SET_ASIDE, &[&script]].concat();
         assert_eq!(bench.run(&take), Some(128 + crash.as_raw()));
         assert!(bench.list("/queues/jobs/entries").is_empty(), "{crash:?}");
     }
@@ -265,16 +257,7 @@ fn a_lost_claim_stops_the_command_unless_it_only_warns() {
     };
     for code in [0, 3] {
         let script = format!("trap 'exit {code}' TERM; {WORK}");
-        let take = [
-            "queue",
-            "take",
-            "--set-aside",
-            "jobs",
-            "--",
-            "sh",
-            "-c",
-            &script,
-        ];
+        let take = [SET_ASIDE, &[&script]].concat();
         let mut child = bench.start(&take);
         lose_claim();
         assert_eq!(child.ends().code(), Some(125));
