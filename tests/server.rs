@@ -20,6 +20,7 @@ mod packages;
 mod promises;
 mod protocol;
 mod recipes;
+mod refusals;
 mod rust_client;
 mod shipped;
 mod slow_members;

@@ -147,22 +147,20 @@ fn guards_release_on_drop_and_notice_a_deletion() {
         let client = Client::connect(ConnectOptions::new([cluster.servers()]))
             .await
             .unwrap();
-        let evict = async |parent: &str| {
-            let path = format!(
-                "{parent}/{}",
-                wait_for_children(&client, parent, 1).await[0]
-            );
+        let evict = async |parent: &str, znodes| {
+            let names = wait_for_children(&client, parent, znodes).await;
+            let path = format!("{parent}/{}", names[0]);
             // This uses up the holder's first watch.
             client.set(&path, "changed", None).await.unwrap();
             client.delete(&path, None).await.unwrap();
         };
         drop(client.elect("/election", "a").await.unwrap());
         let mut leader = client.elect("/election", "b").await.unwrap();
-        evict("/election").await;
+        evict("/election", 1).await;
         leader.lost().await;
 
         let member = client.join("/group", "a").await.unwrap();
-        evict("/group").await;
+        evict("/group", 1).await;
         wait_for_children(&client, "/group", 1).await;
         drop(member);
         wait_for_children(&client, "/group", 0).await;
@@ -172,7 +170,8 @@ fn guards_release_on_drop_and_notice_a_deletion() {
         producer.next_event().await;
         drop(client.take("/queue", "a").await.unwrap());
         let mut old = client.take("/queue", "b").await.unwrap();
-        evict("/queue/taken").await;
+        // The claim sorts before its receipt.
+        evict("/queue/taken", 2).await;
         let new = client.take("/queue", "c").await.unwrap();
         old.lost().await;
         assert_eq!(old.finish().await, Ok(false));

@@ -3,7 +3,10 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-pub use otterkeeper_protocol::internal::remove_window;
+pub use otterkeeper_protocol::internal::{
+    Dispatcher, JobEvent, Verdict, call_for_recipe, is_receipt, omit_receipts, put_all,
+    remove_window,
+};
 
 use crate::base::id::{ConnId, Index, NodeId};
 pub use crate::config::budget::fit_buffers;

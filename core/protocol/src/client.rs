@@ -37,11 +37,13 @@ mod io;
 mod search;
 #[cfg(test)]
 mod tests;
+mod throttled;
 mod watches;
 
 pub use self::config::ClientConfig;
 use self::data_loss::DataLoss;
 pub use self::io::{Event, Input, Outcome, Output};
+use self::throttled::Throttled;
 use self::watches::{Key, Watches};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,6 +81,8 @@ struct Pending {
     number: Option<u64>,
     /// Whether the request was already sent on an earlier connection.
     again: bool,
+    /// Whether the call is repeated if the server throttles it.
+    is_retried: bool,
     sent: Time,
 }
 
@@ -91,6 +95,8 @@ struct Waiting {
     number: Option<u64>,
     /// Whether the request was sent before, and may have been executed.
     was_sent: bool,
+    /// Whether the call is repeated if the server throttles it.
+    is_retried: bool,
 }
 
 /// A client with one session.
@@ -138,6 +144,7 @@ pub struct Client {
     last_tag: u64,
     pending: VecDeque<Pending>,
     waiting: VecDeque<Waiting>,
+    throttled: Throttled,
     /// The number of the last write.
     last_number: u64,
     watches: Watches,
@@ -192,6 +199,7 @@ impl Client {
             last_tag: 0,
             pending: VecDeque::new(),
             waiting: VecDeque::new(),
+            throttled: Throttled::default(),
             last_number: 0,
             watches: Watches::default(),
             keeps_watches: false,
@@ -270,7 +278,9 @@ impl Client {
     #[must_use]
     pub fn calls(&self) -> usize {
         let is_call = |pending: &&Pending| matches!(pending.purpose, Purpose::Call(_));
-        self.pending.iter().filter(is_call).count() + self.waiting.len()
+        self.pending.iter().filter(is_call).count()
+            + self.waiting.len()
+            + self.throttled.calls.len()
     }
 
     /// Returns the path of each registered one-shot watch, and whether it is a child watch.
@@ -284,6 +294,12 @@ impl Client {
         self.watches.hears(event)
     }
 
+    /// Whether a watch other than a recipe's persistent one matches an event that is yet to be
+    /// handled.
+    pub(crate) fn is_for_application(&self, event: &WatchEvent) -> bool {
+        self.watches.is_for_application(event)
+    }
+
     /// Handles an input and appends the resulting outputs to `out`.
     pub fn handle(&mut self, now: Time, input: Input, out: &mut Vec<Output>) {
         if !matches!(input, Input::Call { .. })
@@ -292,7 +308,7 @@ impl Client {
             self.tell(Event::Expired { session }, out);
         }
         match input {
-            Input::Call { id, request } => self.call(now, id, request, out),
+            Input::Call { id, request } => self.call(now, id, request, false, out),
             Input::Reply { link, tag, reply } if self.is_open(link) => {
                 self.heard = now;
                 self.returned(now, tag, reply, out);
@@ -335,6 +351,7 @@ impl Client {
             State::Attached => self
                 .gives_up()
                 .min(self.pings())
+                .min(self.throttled.deadline())
                 .min(self.retries_watches()),
         };
         own.min(self.doubts())

@@ -3,6 +3,7 @@
 
 #![allow(deprecated, missing_docs, non_upper_case_globals)]
 
+pub(crate) mod consumer;
 pub(crate) mod extension;
 
 pub(crate) mod recipe {

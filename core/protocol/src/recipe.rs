@@ -20,7 +20,7 @@ pub mod barrier;
 pub mod counter;
 pub(crate) mod dispatcher;
 pub mod election;
-mod ensure;
+pub(crate) mod ensure;
 pub mod fence;
 pub mod group;
 pub(crate) mod leader;
@@ -28,12 +28,14 @@ pub mod lock;
 mod parents;
 pub mod queue;
 pub(crate) mod requests;
+pub(crate) mod routes;
 mod runner;
 pub mod service;
 mod set;
 pub mod settings;
-mod steps;
+pub(crate) mod steps;
 pub(crate) mod subtree;
+mod taker;
 
 #[doc(hidden)]
 pub use self::parents::Parents;

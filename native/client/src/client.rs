@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};
-use otterkeeper_protocol::client::{ClientConfig, Event, Outcome};
+use otterkeeper_protocol::client::{ClientConfig, Outcome};
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchKind,
@@ -154,17 +154,14 @@ impl Client {
         }
     }
 
-    /// Subscribes to session and watch events, starting now.
+    /// Subscribes to session and watch events, starting now. The persistent watches of queues,
+    /// settings and services are left out.
     #[must_use]
     pub fn events(&self) -> Events {
         let (sender, events) = mpsc::unbounded_channel();
-        self.listen(sender);
+        // If the client is closed, so is the channel.
+        let _ = self.orders.send(Order::Listen(sender));
         Events::new(events, Arc::clone(&self.servers))
-    }
-
-    /// Sends all events of the session to this channel. The channel closes when the client is closed.
-    pub(crate) fn listen(&self, listener: mpsc::UnboundedSender<Event>) {
-        let _ = self.orders.send(Order::Listen(listener));
     }
 
     pub(crate) const fn orders(&self) -> &mpsc::UnboundedSender<Order> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Mutex, PoisonError};
 
+use otterkeeper_protocol::internal::no_room_for_claims;
 use otterkeeper_protocol::request::{CloseReason, Error, Op};
 use otterkeeper_protocol::service::path;
 
@@ -231,6 +232,7 @@ pub fn explain(error: Error, path: &str) -> String {
             format!("{path} may or may not have been changed; check before retrying")
         }
         Error::ReconfigDisabled => "clients are not allowed to change the membership".into(),
+        Error::QuotaExceeded if let Some(advice) = no_room_for_claims(path) => advice,
         Error::QuotaExceeded => {
             format!(
                 "{path}: a hard quota or a limit on watches or ephemeral znodes has been reached, or the servers' disks are nearly full"

@@ -1,13 +1,14 @@
 //! Priority queues: adding entries, and guards for the taken ones.
 
 mod dispatch;
+mod produce;
 pub(crate) mod registry;
 
 use core::time::Duration;
 
 use bytes::Bytes;
 use otterkeeper_protocol::internal::{JobEvent, Verdict};
-use otterkeeper_protocol::recipe::queue::{LAST_PRIORITY, Producer, ProducerEvent};
+use otterkeeper_protocol::recipe::queue::{LAST_PRIORITY, ProducerEvent};
 use tokio::time::timeout;
 
 use self::dispatch::Worker;
@@ -31,7 +32,8 @@ pub struct EntryGuard {
 }
 
 impl Client {
-    /// Adds an entry with priority 100 to a queue, and returns its name.
+    /// Adds an entry with priority 100 to a queue, and returns its name. Concurrent calls on one
+    /// client keep their order.
     ///
     /// # Errors
     /// Fails if the server returns an error or the client is closed. After
@@ -58,9 +60,8 @@ impl Client {
         if priority > LAST_PRIORITY {
             return Err(self.bad_arguments(path, "a priority must be from 0 to 999"));
         }
-        let mut producer = self.start(Producer::new(path));
-        producer.send(|producer, out| producer.put(priority, value.into(), out));
-        match producer.next().await? {
+        let event = produce::put(self, path, priority, value.into()).await;
+        match event.ok_or_else(|| self.closed())? {
             ProducerEvent::Stored { name } => Ok(name),
             ProducerEvent::Failed(error) => Err(ClientError::of_recipe(error, path.into())),
         }

@@ -17,10 +17,11 @@ use crate::task::{Asker, Order, created_ephemeral, discard, seed};
 #[derive(Debug)]
 pub struct Running<R: Recipe> {
     runner: Runner<R>,
+    id: u64,
     pub(crate) client: Client,
     /// Receives the outcomes of the recipe's requests, so that they are in order with the session's events.
     sender: mpsc::UnboundedSender<Event>,
-    /// The queue has no limit, because a recipe must see every event. It grows while the recipe is not awaited.
+    /// It has no limit, because a recipe must see every event of its paths and of the session.
     events: mpsc::UnboundedReceiver<Event>,
     /// The recipe's events that were not returned yet, the next one last.
     ready: Vec<R::Told>,
@@ -64,9 +65,18 @@ impl Client {
     pub fn start<R: Recipe>(&self, mut recipe: R) -> Running<R> {
         recipe.identify(unique());
         let (sender, events) = mpsc::unbounded_channel();
-        self.listen(sender.clone());
+        let id = {
+            let mut attachment = self.attachment();
+            attachment.last_recipe += 1;
+            attachment.last_recipe
+        };
+        // If the client is closed, `next_event` says so.
+        let _ = self
+            .orders()
+            .send(Order::AddRecipe(id, recipe.watched_paths(), sender.clone()));
         Running {
             runner: Runner::new(recipe),
+            id,
             client: self.clone(),
             sender,
             events,
@@ -139,7 +149,7 @@ impl<R: Recipe> Running<R> {
             biased;
             event = self.events.recv() => event?,
             // This value's own sender keeps the channel of events open.
-            () = self.client.orders().closed() => return None,
+            () = self.client.orders().closed() => self.events.try_recv().ok()?,
         };
         self.drive(|runner, out| runner.handle(&event, out));
         Some(())
@@ -148,6 +158,7 @@ impl<R: Recipe> Running<R> {
 
 impl<R: Recipe> Drop for Running<R> {
     fn drop(&mut self) {
+        let _ = self.client.orders().send(Order::RemoveRecipe(self.id));
         let status = self.recipe().standing();
         if matches!(status, RecipeStatus::Idle | RecipeStatus::Holding { .. }) {
             return;

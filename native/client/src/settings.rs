@@ -2,7 +2,7 @@
 
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use otterkeeper_protocol::internal::refusal;
+use otterkeeper_protocol::internal::{is_in_doubt, refusal};
 use otterkeeper_protocol::recipe::settings::{
     Reader, Settings, SettingsEvent, Update, Writer, Written,
 };
@@ -45,7 +45,11 @@ impl Client {
     ) -> Result<Written, ClientError> {
         let mut writer = self.start(Writer::new(path, unique()));
         writer.send(|writer, out| writer.update(update, out));
-        match (writer.next().await?, refusal(writer.recipe())) {
+        let written = match writer.next().await {
+            Err(_) if is_in_doubt(writer.recipe()) => Written::Unknown,
+            written => written?,
+        };
+        match (written, refusal(writer.recipe())) {
             (_, Some(cause)) => Err(self.bad_arguments(path, cause)),
             (Written::Failed(error), _) => Err(ClientError::Refused(error, path.into())),
             (written, _) => Ok(written),

@@ -10,7 +10,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::{detect_data_loss, failure, keep_watches};
+use otterkeeper_protocol::internal::{
+    Routes, call_for_recipe, detect_data_loss, failure, is_for_application, keep_watches,
+};
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_protocol::wire::client::ServerFrame;
@@ -46,6 +48,7 @@ pub(crate) struct Attachment {
     /// Why the client has closed by itself.
     pub(crate) failure: Option<&'static str>,
     pub(crate) queues: Queues,
+    pub(crate) last_recipe: u64,
 }
 
 /// An order of a handle.
@@ -53,8 +56,11 @@ pub(crate) struct Attachment {
 pub(crate) enum Order {
     /// Send a request, and give its outcome to the asker.
     Call(Request, Asker),
-    /// Send all events except outcomes to this channel.
+    /// Send the session's events, and those of the application's watches, to this channel.
     Listen(mpsc::UnboundedSender<Event>),
+    /// Send the session's events, and the watch events of these paths, to the recipe with this ID.
+    AddRecipe(u64, Option<Vec<String>>, mpsc::UnboundedSender<Event>),
+    RemoveRecipe(u64),
     /// Carry persistent watches over into later sessions.
     KeepWatches,
     /// End the task and leave the session to expire.
@@ -67,6 +73,7 @@ pub(crate) enum Asker {
     Call(oneshot::Sender<Outcome>),
     /// A recipe, and its own ID for the request.
     Recipe(mpsc::UnboundedSender<Event>, u64),
+    /// A recipe that has ended, and cleans up.
     Nobody,
 }
 
@@ -101,6 +108,8 @@ pub(crate) struct Task {
     /// The other end of `arrivals`, which each connection gets.
     arrivals_sender: mpsc::Sender<(u64, Arrival)>,
     listeners: Vec<mpsc::UnboundedSender<Event>>,
+    recipes: HashMap<u64, mpsc::UnboundedSender<Event>>,
+    routes: Routes,
     last_call: u64,
     askers: HashMap<u64, Asker>,
 }
@@ -129,6 +138,8 @@ impl Task {
             arrivals,
             arrivals_sender,
             listeners: Vec::new(),
+            recipes: HashMap::new(),
+            routes: Routes::default(),
             last_call: 0,
             askers: HashMap::new(),
         }
@@ -166,28 +177,48 @@ impl Task {
             Order::Call(request, asker) => {
                 self.last_call += 1;
                 let id = self.last_call;
+                let is_plain = matches!(asker, Asker::Call(_));
                 self.askers.insert(id, asker);
-                self.input(Input::Call { id, request });
+                if is_plain {
+                    self.input(Input::Call { id, request });
+                } else {
+                    let (now, mut out) = (self.now(), Vec::new());
+                    call_for_recipe(&mut self.core, now, id, request, &mut out);
+                    self.carry_out(out, false);
+                }
             }
             Order::Listen(listener) => {
-                if let (session @ SessionId(1..), Some(server)) =
-                    (self.core.session(), self.core.server())
-                {
-                    // A listener that has gone is removed at the next event.
-                    let _ = listener.send(Event::Connected {
-                        server,
-                        session,
-                        resumed: true,
-                    });
-                }
-                // A client that only enqueues has no events that would remove them.
+                self.greet(&listener);
+                // A quiet session has no events that would remove them.
                 if self.listeners.len() == self.listeners.capacity() {
                     self.listeners.retain(|it| !it.is_closed());
                 }
                 self.listeners.push(listener);
             }
+            Order::AddRecipe(id, paths, events) => {
+                self.greet(&events);
+                self.routes.add(id, paths);
+                self.recipes.insert(id, events);
+            }
+            Order::RemoveRecipe(id) => {
+                self.routes.remove(id);
+                self.recipes.remove(&id);
+            }
             Order::KeepWatches => keep_watches(&mut self.core),
             Order::Stop => self.input(Input::Stop),
+        }
+    }
+
+    /// Tells a new listener or recipe about the current session.
+    fn greet(&self, events: &mpsc::UnboundedSender<Event>) {
+        if let (session @ SessionId(1..), Some(server)) = (self.core.session(), self.core.server())
+        {
+            // It may have gone already.
+            let _ = events.send(Event::Connected {
+                server,
+                session,
+                resumed: true,
+            });
         }
     }
 
@@ -242,8 +273,15 @@ impl Task {
     }
 
     fn input(&mut self, input: Input) {
+        let is_for_recipes =
+            matches!(&input, Input::Watch { event, .. } if !is_for_application(&self.core, event));
         let mut out = Vec::new();
         self.core.handle(self.now(), input, &mut out);
+        self.carry_out(out, is_for_recipes);
+    }
+
+    /// `is_for_recipes` keeps a watch event from the listeners.
+    fn carry_out(&mut self, out: Vec<Output>, is_for_recipes: bool) {
         if let Some(why) = failure(&self.core) {
             self.lock_attachment().failure = Some(why);
         }
@@ -262,13 +300,13 @@ impl Task {
                 }
                 // Dropping a link closes its connection.
                 Output::Close { .. } => self.link = None,
-                Output::Event(event) => self.publish(event),
+                Output::Event(event) => self.publish(event, is_for_recipes),
             }
         }
     }
 
-    /// Gives an outcome to its asker, and every other event to all listeners.
-    fn publish(&mut self, event: Event) {
+    /// Gives an outcome to its asker, and every other event to those that it concerns.
+    fn publish(&mut self, event: Event, is_for_recipes: bool) {
         match &event {
             Event::Done { id, .. } => {
                 // A receiver that was dropped needs no outcome.
@@ -308,6 +346,19 @@ impl Task {
             | Event::Sure { .. }
             | Event::Missed { .. }
             | Event::Watch(_) => {}
+        }
+        // A recipe that has gone is about to be removed.
+        let send = |recipe: &mpsc::UnboundedSender<Event>| drop(recipe.send(event.clone()));
+        if let Event::Watch(watch) = &event {
+            let ids = self.routes.receivers(watch);
+            ids.iter()
+                .filter_map(|id| self.recipes.get(id))
+                .for_each(send);
+            if is_for_recipes {
+                return;
+            }
+        } else {
+            self.recipes.values().for_each(send);
         }
         self.listeners
             .retain(|listener| listener.send(event.clone()).is_ok());

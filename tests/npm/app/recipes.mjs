@@ -68,6 +68,43 @@ simulated("a former holder cannot finish its successor's job", async (a, b, clus
   }
 });
 
+simulated("a late finish spares a new job of the same name", async (a, b, cluster) => {
+  await b.enqueue("/q", "old");
+  const late = a.take("/q", async (job) => {
+    cluster.disconnect(a);
+    await job.finish();
+  });
+  const isLost = assert.rejects(late, LostError);
+  await cluster.advance(500);
+  await b.deleteTree("/q");
+  await b.enqueue("/q", "new");
+  await b.take("/q", async () => {
+    cluster.reconnect(a);
+    await isLost;
+    assert.equal((await entries(b)).length, 1);
+  });
+});
+
+simulated("enqueues on a new queue keep their order", async (a) => {
+  const calls = [];
+  for (let job = 0; job < 30; job++) {
+    calls.push(a.enqueue("/a/new/queue", `${job}`));
+    await a.clock.sleep(2);
+  }
+  const names = await Promise.all(calls);
+  assert.deepEqual(names, [...new Set(names)].sort());
+});
+
+simulated("a write in flight ends before the client closes, or is unknown", async (a, b, cluster) => {
+  const calls = (client) => [client.enqueue("/q", "job"), client.updateConfig("/c", { a: "1" })];
+  await Promise.all([...calls(a), a.close()]);
+  assert.equal((await entries(b)).length, 1);
+  await assert.rejects(a.enqueue("/q", "job"), { code: "CLOSED" });
+  cluster.disconnect(b);
+  const unknown = calls(b).map((call) => assert.rejects(call, { code: "OUTCOME_UNKNOWN" }));
+  await Promise.all([...unknown, b.close()]);
+});
+
 simulated("failing jobs are set aside", async (a) => {
   await a.authenticate({ user: "ann", password: "secret" });
   const large = "x".repeat(900_000);

@@ -114,6 +114,11 @@ const IN_SCARCITY: Hunts<Scarcity> = &[
     (Flaw::SmallVoterAdmitted, Scarcity::SmallVoter, Property::MajorityCommits),
 ];
 
+const AMID_REFUSALS: Hunts<()> = &[
+    (Flaw::ThrottlingEndsRecipe, (), Property::Ephemerals),
+    (Flaw::VerdictByName, (), Property::NoLostWrite),
+];
+
 #[rustfmt::skip] // One line a bug.
 const IN_A_LIFE: Hunts<Episode> = &[
     (Flaw::MirrorSkipsCopy, Episode::Mirror, Property::MirrorHasData),
@@ -148,6 +153,7 @@ pub(super) fn must_catch(bug: Flaw) -> bool {
         || has(IN_AN_ORDEAL, bug)
         || has(UNDER_LOAD, bug)
         || has(IN_SCARCITY, bug)
+        || has(AMID_REFUSALS, bug)
         || has(IN_A_LIFE, bug)
 }
 
@@ -214,6 +220,11 @@ fn loads_catch_their_bugs() {
 #[test]
 fn scarcity_catches_its_bugs() {
     assert_caught(IN_SCARCITY, Part::Scarcity);
+}
+
+#[test]
+fn refusals_catch_their_bugs() {
+    assert_caught(AMID_REFUSALS, |()| Part::Refusals);
 }
 
 #[test]

@@ -13,8 +13,9 @@ import {
   toBytes,
   toStat,
 } from "./messages.js";
+import { Producers } from "./producers.js";
 import { Queues } from "./queues.js";
-import { BUSY, type Start, first, follow, hold } from "./recipes.js";
+import { BUSY, type Start, first, follow, hold, write } from "./recipes.js";
 import { clockOf } from "./runtime.js";
 import { type Session, requirePath } from "./session.js";
 import type {
@@ -62,6 +63,7 @@ export class Client {
   #session: Session;
   #watches: Watches;
   #queues: Queues;
+  #producers: Producers;
   #acl: Acl[];
   #closing?: Promise<void>;
 
@@ -70,6 +72,7 @@ export class Client {
     this.#session = session;
     this.#watches = new Watches(session);
     this.#queues = new Queues(session, this.#watches);
+    this.#producers = new Producers(session);
     this.#acl = acl;
     this.clock = clockOf(session.runtime);
   }
@@ -90,8 +93,7 @@ export class Client {
     this.#session.bind(stream);
     stream.onEnd(
       this.#session.listen((notice) => {
-        if (notice.type !== "closed" && notice.type !== "watch" && notice.type !== "missed")
-          stream.push(notice);
+        if (notice.type !== "closed" && notice.type !== "missed") stream.push(notice);
       }),
     );
     return stream;
@@ -341,8 +343,7 @@ export class Client {
     options: Abortable & { priority?: number } = {},
   ): Promise<string> {
     const { priority = 100, signal } = known(options, "priority signal");
-    const spec = { Put: { priority: integer("priority", priority, 0, 999), data: toBytes(data) } };
-    return this.#once(path, spec, (it) => it.type === "stored" && it.name, signal);
+    return this.#producers.put(path, integer("priority", priority, 0, 999), toBytes(data), signal);
   }
 
   /** Waits for a queue's first entry. It is deleted if `work` succeeds, and put back otherwise. */
@@ -380,6 +381,6 @@ export class Client {
       return [key, value === null ? undefined : toBytes(value)];
     });
     const spec = { Update: { version, values } };
-    return this.#once(path, spec, (it) => it.type === "written" && it.version, signal);
+    return write(this.#session, path, spec, (it) => it.type === "written" && it.version, signal);
   }
 }

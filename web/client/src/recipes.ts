@@ -4,7 +4,7 @@ import { LostError, OutcomeUnknownError, traced } from "./errors.js";
 import { type Held, type Update, type Verdict, toError } from "./messages.js";
 import type { Listener, Session } from "./session.js";
 import type { Hold, Subscription } from "./types.js";
-import { Stream, onAbort } from "./waiting.js";
+import { Stream, abortable, onAbort } from "./waiting.js";
 
 const UNCERTAIN = "the session may have expired";
 
@@ -153,4 +153,27 @@ export async function first<T>(session: Session, stream: Subscription<T>): Promi
   stream.close();
   if (done) throw session.closed;
   return value;
+}
+
+/** Runs a recipe that makes one change. If the client closes first, its outcome is unknown. */
+export async function write<T>(
+  session: Session,
+  path: string,
+  spec: unknown,
+  convert: (update: Update) => T | false,
+  signal?: AbortSignal,
+): Promise<T> {
+  signal?.throwIfAborted();
+  if (session.closed) throw session.closed;
+  let stop = (): void => {};
+  const result = new Promise<T>((resolve, reject) => {
+    stop = session.start(path, spec, (update) => {
+      const value = convert(update);
+      if (value !== false) resolve(value);
+      else if (update.type === "failed") reject(toError(update.error, path));
+      else reject(new OutcomeUnknownError(`no reply: ${session.closed?.message}`));
+    });
+  });
+  session.finishBeforeClose(result);
+  return abortable(traced(result), signal).finally(stop);
 }

@@ -18,7 +18,6 @@ const LONGEST_PATH = 1 << 20;
 
 export type Notice =
   | SessionEvent
-  | { type: "watch"; event: RawEvent }
   | { type: "missed"; path: string }
   | { type: "closed"; error: Error; hasFailed: boolean };
 
@@ -47,6 +46,8 @@ export class Session {
   closed?: Error;
   /** The callbacks that run under a lock or another hold. */
   readonly working = new Set<Promise<unknown>>();
+  /** Receives the events of the application's watches. */
+  onWatch?: (event: RawEvent) => void;
   #engine: Engine;
   #start: number;
   #socket?: Socket;
@@ -76,6 +77,18 @@ export class Session {
 
   #now(): number {
     return this.runtime.now() - this.#start;
+  }
+
+  /** Whether nothing is sent or reported any more. */
+  get isFreed(): boolean {
+    return this.#isFreed;
+  }
+
+  /** Makes `close()` wait for a write that takes several requests, within its time limit. */
+  finishBeforeClose(write: Promise<unknown>): void {
+    const end = (): boolean => this.working.delete(write);
+    this.working.add(write);
+    write.then(end, end);
   }
 
   isCertain(): boolean {
@@ -286,6 +299,8 @@ export class Session {
           this.#cause ?? (report.reason ? `the server hung up (${report.reason})` : "no answer");
         return this.#notify({ type: "disconnected", server: this.#server, reason });
       }
+      case "watch":
+        return this.onWatch?.(report.event);
       case "expired":
         this.id = 0n;
         return this.#notify({ type: "expired" });

@@ -11,20 +11,33 @@ const UNREAD = 100_000;
 
 type Mode = "Persistent" | "Recursive";
 
-function matches(path: string, mode: Mode, event: RawEvent): boolean {
-  // Before an overflow, the server guesses some events, which may have been delivered already.
-  if (event.zxid === 0n) return false;
-  if (mode === "Persistent") return event.path === path;
-  return (
-    event.kind !== "NodeChildrenChanged" &&
-    (path === "/" || `${event.path}/`.startsWith(`${path}/`))
-  );
-}
-
 export class Watches {
   #users = new Map<string, number>();
+  /** The subscriptions, by the mode and the path of their watch. */
+  #receivers = new Map<string, Set<(event: RawEvent) => void>>();
 
-  constructor(readonly session: Session) {}
+  constructor(readonly session: Session) {
+    session.onWatch = (event) => this.#route(event);
+  }
+
+  #route(event: RawEvent): void {
+    // Before an overflow, the server guesses some events, which may have been delivered already.
+    if (event.zxid === 0n) return;
+    const deliver = (mode: Mode, path: string): void =>
+      this.#receivers.get(mode + path)?.forEach((receive) => receive(event));
+    deliver("Persistent", event.path);
+    if (event.kind === "NodeChildrenChanged") return;
+    for (let path = event.path; path.length > 1; path = path.slice(0, path.lastIndexOf("/")))
+      deliver("Recursive", path);
+    deliver("Recursive", "/");
+  }
+
+  /** Returns a function that ends the subscription. */
+  #subscribe(key: string, receive: (event: RawEvent) => void): () => void {
+    const receivers = this.#receivers.get(key) ?? new Set();
+    this.#receivers.set(key, receivers.add(receive));
+    return () => receivers.delete(receive) && receivers.size === 0 && this.#receivers.delete(key);
+  }
 
   /** Counts a user of a watch. The returned function removes the watch after its last user. */
   retain(path: string, mode: Mode): () => void {
@@ -63,12 +76,14 @@ export class Watches {
     this.session.bind(stream);
     stream.onEnd(() => (isOpen = false));
     stream.onEnd(
+      this.#subscribe(mode + path, ({ kind, ...event }) => {
+        if (stream.size < UNREAD) stream.push({ type: EVENTS[kind], ...event });
+        else stream.replace(overflow);
+      }),
+    );
+    stream.onEnd(
       this.session.listen((notice) => {
-        if (notice.type === "watch" && matches(path, mode, notice.event)) {
-          const { kind, ...event } = notice.event;
-          if (stream.size < UNREAD) stream.push({ type: EVENTS[kind], ...event });
-          else stream.replace(overflow);
-        } else if (notice.type === "expired") isLost = true;
+        if (notice.type === "expired") isLost = true;
         else if (notice.type === "connected" && isLost) restore();
         else if (notice.type === "missed" && notice.path === path) restore();
       }),

@@ -290,6 +290,10 @@ bugs! {
     SmallVoterAdmitted = "small-voter-admitted",
     /// A client whose pings are stuck after a deep pipeline expires while it waits for the server.
     WaitingClientExpires = "waiting-client-expires",
+    /// A recipe fails when a server throttles its request, even if that was to give something up.
+    ThrottlingEndsRecipe = "throttling-ends-recipe",
+    /// A worker deletes whatever has the name of its entry by now.
+    VerdictByName = "verdict-by-name",
 }
 
 impl Flaw {

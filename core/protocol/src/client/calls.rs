@@ -10,20 +10,44 @@ use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, most_reply_byt
 use crate::request::{Change, Error, Once, Read, Reply, Request, Response};
 
 impl Client {
-    pub(super) fn call(&mut self, now: Time, id: u64, request: Request, out: &mut Vec<Output>) {
-        let watches = self.config.watches as usize;
-        let full = self.config.calls as usize <= self.calls()
+    /// Like `Input::Call`, but the call is repeated while servers throttle it. Its outcome may
+    /// therefore follow those of later calls.
+    pub(crate) fn call_for_recipe(
+        &mut self,
+        now: Time,
+        id: u64,
+        request: Request,
+        out: &mut Vec<Output>,
+    ) {
+        self.call(now, id, request, true, out);
+    }
+
+    pub(super) fn call(
+        &mut self,
+        now: Time,
+        id: u64,
+        request: Request,
+        is_for_recipe: bool,
+        out: &mut Vec<Output>,
+    ) {
+        let (calls, watches) = (self.config.calls, self.config.watches as usize);
+        // Counting visits every request in flight.
+        let full = calls != u32::MAX && calls as usize <= self.calls()
             || leaves_watch(&request) && watches <= self.watches.count();
         let never = full || self.is_gone() || self.ended.is_some();
         if never || matches!(request, Request::Connect(_)) {
             let outcome = Outcome::Unsent;
             self.tell(Event::Done { id, outcome }, out);
         } else {
+            if let Request::AddWatch { path, .. } = &request {
+                self.cancel_removal(path);
+            }
             self.waiting.push_back(Waiting {
                 id,
                 request,
                 number: None,
                 was_sent: false,
+                is_retried: is_for_recipe,
             });
             self.send_waiting(now, out);
         }
@@ -39,9 +63,13 @@ impl Client {
             && let Some(next) = self.waiting.pop_front()
         {
             let purpose = Purpose::Call(next.id);
+            self.watches.sent(&next.request, next.is_retried);
             match next.number {
                 None => self.send(now, next.request, purpose, out),
                 number => self.send_as(now, next.request, number, true, purpose, out),
+            }
+            if let Some(sent) = self.pending.back_mut() {
+                sent.is_retried = next.is_retried;
             }
         }
     }
@@ -88,9 +116,6 @@ impl Client {
         purpose: Purpose,
         out: &mut Vec<Output>,
     ) {
-        if matches!(purpose, Purpose::Call(_)) {
-            self.watches.sent(&request);
-        }
         self.last_tag += 1;
         self.asked = now;
         let (link, tag) = (self.link, self.last_tag);
@@ -104,6 +129,7 @@ impl Client {
             request: request.clone(),
             number,
             again,
+            is_retried: false,
             sent: now,
         });
         // Numbers rise along `pending`, so all numbers before its first one have been answered.
@@ -165,6 +191,10 @@ impl Client {
                     self.tell(Event::Watch(event), out);
                 }
             }
+            Purpose::Call(id) if pending.is_repeated_after(&reply) => {
+                self.postpone(now, id, pending);
+                self.send_waiting(now, out);
+            }
             Purpose::Call(id) => {
                 let closed = reply.result == Ok(Response::Closed);
                 if let Some(read) = watched(&pending.request)
@@ -219,6 +249,7 @@ impl Client {
                     request: pending.request,
                     number: pending.number,
                     was_sent: true,
+                    is_retried: pending.is_retried,
                 });
             }
         }
@@ -236,6 +267,7 @@ impl Client {
     }
 
     pub(super) fn give_up_waiting(&mut self, out: &mut Vec<Output>) {
+        self.end_pause();
         for Waiting { id, was_sent, .. } in core::mem::take(&mut self.waiting) {
             let outcome = match was_sent {
                 true => Outcome::Unknown,

@@ -21,6 +21,10 @@ impl Client {
         match self.state {
             State::Away(at) if at <= now => self.connect(now, out),
             State::Connecting | State::Attached if self.gives_up() <= now => self.hang_up(now, out),
+            State::Attached if self.throttled.deadline() <= now => {
+                self.end_pause();
+                self.send_waiting(now, out);
+            }
             State::Attached if self.retries_watches() <= now => {
                 let keys = self.watches.take_refused();
                 self.rearm(now, keys, out);

@@ -2,6 +2,7 @@
 //! each call.
 
 mod data_loss;
+mod throttled;
 mod window;
 
 use alloc::format;

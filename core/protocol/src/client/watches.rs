@@ -42,6 +42,13 @@ impl Key {
     }
 }
 
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+struct Persistent {
+    is_confirmed: bool,
+    /// Whether a plain call has added it, and not only recipes.
+    is_for_application: bool,
+}
+
 /// The watches of one session.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Watches {
@@ -52,9 +59,8 @@ pub(super) struct Watches {
     refused: Vec<Key>,
     /// Whether this connection's server has refused any, so that a change may have had no event.
     has_gaps: bool,
-    /// The persistent watches. The key is the path and whether the watch is recursive, and the value tells whether the
-    /// server has confirmed the watch.
-    persistent: LiteMap<(String, bool), bool>,
+    /// The persistent watches. The key is the path and whether the watch is recursive.
+    persistent: LiteMap<(String, bool), Persistent>,
     /// The zxid of the last event that a persistent watch has reported.
     last: Index,
     /// All events with that zxid that were reported.
@@ -74,9 +80,10 @@ impl Watches {
     }
 
     /// A request is sent. A persistent watch counts from here on, because its first event may come before the reply.
-    pub(super) fn sent(&mut self, request: &Request) {
+    pub(super) fn sent(&mut self, request: &Request, is_for_recipe: bool) {
         if let Request::AddWatch { path, mode, .. } = request {
-            self.persistent.entry(key(path, *mode)).or_default();
+            let watch = self.persistent.entry(key(path, *mode)).or_default();
+            watch.is_for_application |= !is_for_recipe;
         }
     }
 
@@ -84,7 +91,7 @@ impl Watches {
     pub(super) fn registration_failed(&mut self, request: &Request) {
         if let Request::AddWatch { path, mode, .. } = request {
             let key = key(path, *mode);
-            if self.persistent.get(&key) == Some(&false) {
+            if self.persistent.get(&key).is_some_and(|it| !it.is_confirmed) {
                 self.persistent.remove(&key);
             }
         }
@@ -94,7 +101,10 @@ impl Watches {
     pub(super) fn answered(&mut self, request: &Request) {
         match request {
             Request::AddWatch { path, mode, .. } => {
-                self.persistent.insert(key(path, *mode), true);
+                self.persistent
+                    .entry(key(path, *mode))
+                    .or_default()
+                    .is_confirmed = true;
             }
             Request::RemoveWatches { path, kind } => self.removed(path, *kind),
             _ => {}
@@ -151,15 +161,19 @@ impl Watches {
 
     /// Whether a persistent watch matches the event.
     pub(super) fn hears(&self, event: &WatchEvent) -> bool {
-        let is_below = |path: &str| {
-            let rest = event.path.strip_prefix(path);
-            path == "/" || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        self.persistent.keys().any(|key| covers(key, event))
+    }
+
+    /// Whether a one-shot watch, or a persistent one that is not only for recipes, matches the event.
+    pub(super) fn is_for_application(&self, event: &WatchEvent) -> bool {
+        let has_one_shot = |children| {
+            let path = event.path.clone();
+            self.registered.contains_key(&Key { path, children })
         };
-        let hears = |(path, recursive): &(String, bool)| match recursive {
-            true => event.kind != EventKind::NodeChildrenChanged && is_below(path),
-            false => event.path == *path,
-        };
-        self.persistent.keys().any(hears)
+        let mut persistent = self.persistent.iter();
+        persistent.any(|(key, watch)| watch.is_for_application && covers(key, event))
+            || has_one_shot(false)
+            || has_one_shot(true)
     }
 
     /// Whether a persistent watch reports the event. Events that the server repeats, because the watches are being
@@ -275,6 +289,15 @@ impl Watches {
         }
         Some(WatchEvent { kind, path, zxid })
     }
+}
+
+fn covers((path, is_recursive): &(String, bool), event: &WatchEvent) -> bool {
+    if !is_recursive {
+        return event.path == *path;
+    }
+    let rest = event.path.strip_prefix(path);
+    let is_below = path == "/" || rest.is_some_and(|it| it.is_empty() || it.starts_with('/'));
+    is_below && event.kind != EventKind::NodeChildrenChanged
 }
 
 fn key(path: &str, mode: WatchMode) -> (String, bool) {

@@ -87,6 +87,10 @@ impl Recipe for Barrier {
         }
     }
 
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
+    }
+
     fn handle(&mut self, event: &Event, out: &mut Out<BarrierEvent>) {
         self.dispatch(event, out);
     }
@@ -326,6 +330,10 @@ impl Recipe for DoubleBarrier {
             State::Inside => RecipeStatus::Holding { token: None },
             _ => RecipeStatus::Busy,
         }
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<DoubleBarrierEvent>) {

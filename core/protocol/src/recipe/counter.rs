@@ -9,6 +9,7 @@
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::mem;
 
 use bytes::Bytes;
@@ -123,6 +124,10 @@ impl Recipe for Counter {
             State::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,
         }
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<CounterEvent>) {

@@ -2,28 +2,39 @@
 //!
 //! Workers that each listed the queue would race for the same entry. The dispatcher keeps one
 //! listing instead, pipelines the workers' claims, and finishes their entries in one transaction.
+//!
+//! Names are reused after an operator has deleted a claim or the queue, and no operation checks
+//! which znode has a name now. So each claim comes with a *receipt*: a second ephemeral znode under
+//! `taken`, whose name is unique. A verdict deletes it in the same transaction, and so fails if it
+//! has been deleted with the queue, or by the next claim. Other libraries ignore receipts.
 
 mod claims;
 mod listing;
+mod names;
 mod replies;
+#[cfg(test)]
+mod tests;
+mod workers;
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use litemap::LiteMap;
 
 use self::claims::Claims;
-use self::listing::{Listing, PAGE};
+use self::listing::Listing;
+pub use self::names::is_receipt;
+use self::names::{receipt, split};
+use self::workers::{Need, Worker, Workers};
 use super::ensure::Ensure;
-use super::requests::{delete, join, read};
+use super::requests::join;
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Span;
 use crate::client::{Event, Outcome};
 use crate::request::{
-    CreateMode, Error, EventKind, List, Op, Read, ReadKind, Request, WatchEvent, WatchMode,
+    CreateMode, Error, EventKind, Op, Read, ReadKind, Request, WatchEvent, WatchMode,
 };
 use crate::service::path;
 
@@ -65,25 +76,8 @@ pub enum JobEvent {
 
 type Events = Out<(u64, JobEvent)>;
 
-#[derive(Default, Debug)]
-struct Worker {
-    /// The data of its claim, which no other claim has.
-    label: Bytes,
-    /// The entry that it has claimed, or may have.
-    entry: Option<String>,
-    /// Whether the claim is known to be its own. Names are reused, so only then may it be deleted.
-    is_verified: bool,
-    /// The entry's value, once the worker has received it.
-    value: Option<Bytes>,
-    verdict: Option<Verdict>,
-    /// Whether the outcome of its last write is unknown.
-    is_in_doubt: bool,
-    /// What to report once the claim has been given back.
-    failure: Option<JobEvent>,
-}
-
 /// The request in flight, with the workers that it serves.
-#[derive(Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 enum Step {
     Ready,
     Watching,
@@ -92,7 +86,7 @@ enum Step {
     Ensuring(Ensure, String, Vec<u64>),
     Claiming(Claims),
     Verifying(Vec<u64>),
-    /// Has the worker and the parent znode of each operation.
+    /// Has the worker and the path of each operation.
     Releasing(Vec<(u64, String)>),
     Discarding,
     /// The session is ending or moving.
@@ -101,21 +95,29 @@ enum Step {
 
 /// The consumer of one queue for one client. Its driver calls [`Dispatcher::flush`] after commands
 /// and events, and removes the queue's recursive watch when it drops the dispatcher.
-#[derive(Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Dispatcher {
     path: String,
     entries: String,
     taken: String,
     unique: u128,
-    session: SessionId,
+    /// Unknown until the first connection that the dispatcher hears of.
+    session: Option<SessionId>,
     is_watching: bool,
     listing: Option<Listing>,
-    workers: LiteMap<u64, Worker>,
-    /// Claims whose entries were deleted before a worker got them.
-    orphans: Vec<String>,
+    workers: Workers,
+    /// Transactions that delete what no worker has any more, the next one last.
+    leftovers: Vec<Vec<Op>>,
+    /// Whether a claim has found no room, so that each further one waits for another to end.
+    lacks_room: bool,
+    /// How many claims have ended whose room has not been asked for.
+    freed: usize,
     /// How many more requests serve a single worker, because a batch was refused as a whole.
     singles: usize,
     step: Step,
+    is_retired: bool,
+    /// A planted flaw, which only the simulator sets.
+    pub(crate) omits_receipts: bool,
 }
 
 impl Dispatcher {
@@ -130,20 +132,26 @@ impl Dispatcher {
             entries: join(path, "entries"),
             taken: join(path, "taken"),
             unique,
-            session: SessionId(0),
+            session: None,
             is_watching: false,
             listing: None,
-            workers: LiteMap::new(),
-            orphans: Vec::new(),
+            workers: Workers::default(),
+            leftovers: Vec::new(),
+            lacks_room: false,
+            freed: 0,
             singles: 0,
             step: Step::Ready,
+            is_retired: false,
+            omits_receipts: false,
         }
     }
 
     /// Adds a worker that waits for one entry. Lower IDs are served first.
     pub fn take(&mut self, id: u64, name: &str) {
+        let unique = format!("{:032x}", self.unique ^ u128::from(id));
         let worker = Worker {
-            label: format!("{name}#{:032x}", self.unique ^ u128::from(id)).into(),
+            label: format!("{name}#{unique}").into(),
+            unique,
             ..Worker::default()
         };
         self.workers.insert(id, worker);
@@ -151,7 +159,7 @@ impl Dispatcher {
 
     /// Ends a worker's job or its wait. Only its first verdict counts.
     pub fn release(&mut self, id: u64, verdict: Verdict, out: &mut Events) {
-        if let Some(worker) = self.workers.get_mut(&id) {
+        if let Some(worker) = self.workers.get_mut(id) {
             worker.verdict.get_or_insert(verdict);
             if worker.entry.is_none() {
                 self.end(id, JobEvent::Done, out);
@@ -161,14 +169,26 @@ impl Dispatcher {
 
     /// Ends the wait of all workers that have no job yet.
     pub fn dismiss_waiting(&mut self, out: &mut Events) {
-        for id in self.select(usize::MAX, |it| it.value.is_none()) {
+        for id in self.workers.select(|it| it.job.is_none()) {
             self.release(id, Verdict::GiveBack, out);
         }
     }
 
-    /// Lists the head of the queue again, because watches leave out znodes that an ACL hides.
+    /// Lists the head of the queue again, because watches leave out znodes that an ACL hides. Also
+    /// looks for room again, because an operator may have made some.
     pub fn refresh(&mut self) {
-        self.listing = None;
+        (self.listing, self.lacks_room) = (None, false);
+    }
+
+    /// Makes the status [`RecipeStatus::Idle`] as soon as [`Dispatcher::is_done`].
+    pub fn retire(&mut self) {
+        self.is_retired = true;
+    }
+
+    /// Whether it has no workers, and leaves no znode behind if it is dropped.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.workers.is_empty() && self.leftovers.is_empty()
     }
 
     /// Sends the next request, unless one is in flight.
@@ -182,9 +202,9 @@ impl Dispatcher {
         let limit = if self.singles > 0 { 1 } else { BATCH };
         let next = self
             .watch()
+            .or_else(|| self.discard_leftover())
             .or_else(|| self.verify(limit))
             .or_else(|| self.carry_out_verdicts(limit))
-            .or_else(|| self.discard_orphan())
             .or_else(|| self.claim(limit, out));
         if let Some((request, step)) = next {
             out.ask(request);
@@ -193,13 +213,8 @@ impl Dispatcher {
         }
     }
 
-    fn select(&self, limit: usize, wanted: impl Fn(&Worker) -> bool) -> Vec<u64> {
-        let workers = self.workers.iter().filter(|(_, it)| wanted(it));
-        workers.map(|(id, _)| *id).take(limit).collect()
-    }
-
     fn watch(&self) -> Option<(Request, Step)> {
-        if self.is_watching || self.workers.values().all(|it| it.verdict.is_some()) {
+        if self.is_watching || self.workers.select(|it| it.verdict.is_none()).is_empty() {
             return None;
         }
         let request = Request::AddWatch {
@@ -211,32 +226,37 @@ impl Dispatcher {
     }
 
     /// Reads new or doubtful claims, together with their entries.
-    fn verify(&self, limit: usize) -> Option<(Request, Step)> {
-        let ids = self.select(limit, |it| it.entry.is_some() && !it.is_verified);
-        let names = ids.iter().filter_map(|id| self.workers[id].entry.as_ref());
+    fn verify(&mut self, limit: usize) -> Option<(Request, Step)> {
+        let ids = self.workers.needing(Need::Verification, limit);
+        let names = ids
+            .iter()
+            .filter_map(|id| self.workers.get(*id)?.entry.as_ref());
         let paths = names.flat_map(|name| [join(&self.taken, name), join(&self.entries, name)]);
         let reads = paths.map(|path| Read::new(ReadKind::Data, path)).collect();
         (!ids.is_empty()).then_some((Request::MultiRead(reads), Step::Verifying(ids)))
     }
 
-    fn carry_out_verdicts(&self, limit: usize) -> Option<(Request, Step)> {
+    fn carry_out_verdicts(&mut self, limit: usize) -> Option<(Request, Step)> {
         let (mut ops, mut owners) = (Vec::new(), Vec::new());
-        for id in self.select(limit, |it| it.verdict.is_some()) {
-            let worker = &self.workers[&id];
+        for id in self.workers.needing(Need::Release, limit) {
+            let worker = self.workers.get(id)?;
             let (name, verdict) = worker.entry.as_ref().zip(worker.verdict)?;
             let mut add = |op: Op| {
-                owners.push((id, path::parent(op.path()).into()));
+                owners.push((id, op.path().into()));
                 ops.push(op);
             };
-            add(Op::delete(join(&self.taken, name), -1));
+            if let Some(path) = self.receipt_of(worker) {
+                add(Op::delete(path, -1));
+            }
+            // The entry goes first, or it would look unclaimed to others until its own event.
             if verdict != Verdict::GiveBack {
                 add(Op::delete(join(&self.entries, name), -1));
             }
+            add(Op::delete(join(&self.taken, name), -1));
             if verdict == Verdict::SetAside {
-                // The prefix has the priority.
-                let prefix = name.trim_end_matches(|it: char| it.is_ascii_digit());
+                let (prefix, _) = split(name);
                 let path = join(&self.path, &format!("failed/entries/{prefix}"));
-                let value = worker.value.clone();
+                let value = worker.job.clone();
                 add(Op::create(path, value, CreateMode::PersistentSequential));
                 // A second value might not fit into the request.
                 break;
@@ -245,60 +265,50 @@ impl Dispatcher {
         (!ops.is_empty()).then_some((Request::Multi(ops), Step::Releasing(owners)))
     }
 
-    fn discard_orphan(&mut self) -> Option<(Request, Step)> {
-        let path = join(&self.taken, &self.orphans.pop()?);
-        Some((delete(path), Step::Discarding))
+    fn receipt_of(&self, worker: &Worker) -> Option<String> {
+        let name = worker.entry.as_ref().filter(|_| worker.has_receipt)?;
+        Some(join(&self.taken, &receipt(name, &worker.unique)))
     }
 
-    /// Sends all claims but the last one, which it returns.
-    fn claim(&mut self, limit: usize, out: &mut Events) -> Option<(Request, Step)> {
-        let mut ids = self.select(limit, |it| it.entry.is_none());
-        if ids.is_empty() {
-            return None;
+    fn discard_leftover(&self) -> Option<(Request, Step)> {
+        Some((
+            Request::Multi(self.leftovers.last()?.clone()),
+            Step::Discarding,
+        ))
+    }
+
+    /// Parts a worker from its entry. A receipt that may have outlived the claim is deleted.
+    fn unassign(&mut self, id: u64) {
+        if let Some(path) = self.workers.get(id).and_then(|it| self.receipt_of(it)) {
+            self.leftovers.insert(0, [Op::delete(path, -1)].into());
         }
-        let Some(listing) = &self.listing else {
-            let request = read(ReadKind::Children, self.taken.clone(), false);
-            return Some((request, Step::ListingClaims));
-        };
-        let names: Vec<&String> = listing.free().take(ids.len()).collect();
-        if let Some(after) = listing.horizon().filter(|_| names.len() < ids.len()) {
-            let page = List {
-                path: self.entries.clone(),
-                after: after.clone(),
-                limit: PAGE,
-                ..List::default()
-            };
-            return Some((Request::List(page), Step::ListingEntries));
-        }
-        ids.truncate(names.len());
-        let mut requests = Vec::new();
-        for (id, name) in ids.iter().zip(names) {
-            let worker = &mut self.workers[id];
-            worker.entry = Some(name.clone());
-            (worker.is_verified, worker.is_in_doubt) = (false, true);
-            // Another client may have finished the entry, which also deletes its claim.
-            let path = join(&self.entries, name);
-            let check = Op::Check { path, version: -1 };
-            let (path, label) = (join(&self.taken, name), worker.label.clone());
-            let create = Op::create(path, Some(label), CreateMode::Ephemeral);
-            requests.push(Request::Multi([check, create].into()));
-        }
-        let last = requests.pop()?;
-        out.requests.extend(requests);
-        Some((last, Step::Claiming(Claims::new(ids))))
+        self.workers.assign(id, None);
     }
 
     fn end(&mut self, id: u64, event: JobEvent, out: &mut Events) {
-        if let Some(worker) = self.workers.remove(&id) {
+        self.unassign(id);
+        if let Some(worker) = self.workers.remove(id) {
             out.tell((id, worker.failure.unwrap_or(event)));
+        }
+    }
+
+    /// Ends a worker whose receipt is known to be gone.
+    fn end_without_receipt(&mut self, id: u64, event: JobEvent, out: &mut Events) {
+        self.workers.assign(id, None);
+        self.end(id, event, out);
+    }
+
+    fn doubt(&mut self, id: u64) {
+        if let Some(worker) = self.workers.get_mut(id) {
+            worker.is_verified = false;
         }
     }
 
     /// Discards everything that depends on having seen each event.
     fn start_over(&mut self) {
         (self.is_watching, self.listing) = (false, None);
-        for (_, worker) in self.workers.iter_mut() {
-            worker.is_verified = false;
+        for id in self.workers.select(|it| it.is_verified) {
+            self.doubt(id);
         }
     }
 }
@@ -307,11 +317,17 @@ impl Recipe for Dispatcher {
     type Told = (u64, JobEvent);
 
     fn standing(&self) -> RecipeStatus {
-        if matches!(self.step, Step::Ready) {
+        if self.is_retired && self.is_done() {
+            RecipeStatus::Idle
+        } else if matches!(self.step, Step::Ready) {
             RecipeStatus::Waiting
         } else {
             RecipeStatus::Busy
         }
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.entries.clone(), self.taken.clone()].into())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Events) {
@@ -321,7 +337,7 @@ impl Recipe for Dispatcher {
 
 impl Steps for Dispatcher {
     fn connected(&mut self, session: SessionId, _out: &mut Events) {
-        self.session = session;
+        self.session = Some(session);
         if matches!(self.step, Step::Stopped) {
             self.step = Step::Ready;
         }
@@ -343,10 +359,16 @@ impl Steps for Dispatcher {
             Some(listing) if parent == self.taken => listing.set_claim(name, exists),
             _ => {}
         }
-        if parent == self.taken && !exists {
-            for (_, worker) in self.workers.iter_mut() {
-                worker.is_verified &= worker.entry.as_deref() != Some(name);
-            }
+        if exists {
+            return;
+        }
+        if parent == self.taken && !is_receipt(name) {
+            self.freed = self.freed.saturating_add(1);
+        }
+        if let Some(id) = self.workers.holder(name)
+            && (parent == self.taken || parent == self.entries)
+        {
+            self.doubt(id);
         }
     }
 
@@ -357,7 +379,7 @@ impl Steps for Dispatcher {
     }
 
     fn suspended(&mut self, out: &mut Events) {
-        for id in self.select(usize::MAX, |it| it.value.is_some()) {
+        for id in self.workers.select(|it| it.job.is_some()) {
             out.tell((id, JobEvent::Suspended));
         }
     }
@@ -365,8 +387,8 @@ impl Steps for Dispatcher {
     fn expired(&mut self, out: &mut Events) {
         // A claim in flight may reach the next session, so it is verified instead of dropped.
         self.start_over();
-        for id in self.select(usize::MAX, |it| it.value.is_some()) {
-            self.end(id, JobEvent::Lost, out);
+        for id in self.workers.select(|it| it.job.is_some()) {
+            self.end_without_receipt(id, JobEvent::Lost, out);
         }
     }
 
@@ -374,4 +396,14 @@ impl Steps for Dispatcher {
         self.expired(out);
         self.step = Step::Stopped;
     }
+}
+
+/// Explains why a claim was refused with [`Error::QuotaExceeded`], if `path` is where claims are.
+#[must_use]
+pub fn no_room_for_claims(path: &str) -> Option<String> {
+    let queue = path.strip_suffix("/taken")?;
+    Some(format!(
+        "there is no room for a claim in {path}: if a hard quota covers {queue}, \
+         move it to {queue}/entries, where it limits only the entries"
+    ))
 }

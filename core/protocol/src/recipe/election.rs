@@ -4,6 +4,7 @@
 //! leadership, and later terms have higher tokens.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 
@@ -80,6 +81,10 @@ impl Recipe for Election {
 
     fn standing(&self) -> RecipeStatus {
         self.lock.standing()
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        self.lock.watched_paths()
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<ElectionEvent>) {

@@ -10,14 +10,14 @@ use crate::request::{CreateMode, Error};
 
 /// Creates a znode and its missing parents, from the top down.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Ensure {
+pub(crate) struct Ensure {
     parents: Parents,
     /// The mode of the znode itself.
     mode: CreateMode,
 }
 
 /// The progress after an outcome.
-pub(super) enum Ensured {
+pub(crate) enum Ensured {
     /// The next request is sent; its outcome belongs to this value.
     Going(Ensure),
     Done,
@@ -28,7 +28,7 @@ pub(super) enum Ensured {
 
 impl Ensure {
     /// Starts with the next outcome. The caller has sent another request, which must be answered first.
-    pub(super) fn new(path: &str) -> Self {
+    pub(crate) fn new(path: &str) -> Self {
         Self {
             parents: Parents::before(path),
             mode: CreateMode::Persistent,
@@ -36,11 +36,11 @@ impl Ensure {
     }
 
     /// Starts at once.
-    pub(super) fn begin<T>(path: &str, out: &mut Out<T>) -> Self {
+    pub(crate) fn begin<T>(path: &str, out: &mut Out<T>) -> Self {
         Self::begin_as(path, CreateMode::Persistent, out)
     }
 
-    pub(super) fn begin_as<T>(path: &str, mode: CreateMode, out: &mut Out<T>) -> Self {
+    pub(crate) fn begin_as<T>(path: &str, mode: CreateMode, out: &mut Out<T>) -> Self {
         let parents = Parents::new(path);
         let ensure = Self { parents, mode };
         ensure.make(out);
@@ -56,7 +56,7 @@ impl Ensure {
         out.ask(create(self.parents.path().into(), Bytes::new(), mode));
     }
 
-    pub(super) fn answered<T>(mut self, outcome: &Outcome, out: &mut Out<T>) -> Ensured {
+    pub(crate) fn answered<T>(mut self, outcome: &Outcome, out: &mut Out<T>) -> Ensured {
         let progress = match answer(outcome) {
             Answer::Yes(_) => self.parents.advance(None),
             Answer::No(error) => self.parents.advance(Some(error)),

@@ -160,6 +160,10 @@ impl Recipe for Member {
         }
     }
 
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
+    }
+
     fn handle(&mut self, event: &Event, out: &mut Out<MemberEvent>) {
         self.dispatch(event, out);
     }
@@ -368,6 +372,10 @@ impl Recipe for GroupWatcher {
             Calling::Waiting => RecipeStatus::Waiting,
             _ => RecipeStatus::Busy,
         }
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<GroupEvent>) {

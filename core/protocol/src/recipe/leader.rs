@@ -1,6 +1,7 @@
 //! Finds out who leads an [election](super::election), without standing in it.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::mem;
 
 use super::group::GroupMember;
@@ -89,6 +90,10 @@ impl Recipe for LeaderWatcher {
             State::Waiting => RecipeStatus::Waiting,
             _ => RecipeStatus::Busy,
         }
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<LeaderEvent>) {

@@ -320,6 +320,10 @@ impl Recipe for Lock {
         }
     }
 
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
+    }
+
     fn handle(&mut self, event: &Event, out: &mut Out<LockEvent>) {
         self.dispatch(event, out);
     }

@@ -10,12 +10,12 @@ use crate::client::Outcome;
 use crate::request::{Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response};
 
 /// Returns the path of the child `name` of `parent`.
-pub(super) fn join(parent: &str, name: &str) -> String {
+pub(crate) fn join(parent: &str, name: &str) -> String {
     let parent = parent.strip_suffix('/').unwrap_or(parent);
     format!("{parent}/{name}")
 }
 
-pub(super) fn create(path: String, data: Bytes, mode: CreateMode) -> Request {
+pub(crate) fn create(path: String, data: Bytes, mode: CreateMode) -> Request {
     Request::Write(Op::Create {
         path,
         data: Some(data),
@@ -25,17 +25,17 @@ pub(super) fn create(path: String, data: Bytes, mode: CreateMode) -> Request {
     })
 }
 
-pub(super) fn delete(path: String) -> Request {
+pub(crate) fn delete(path: String) -> Request {
     let version = -1;
     Request::Write(Op::Delete { path, version })
 }
 
-pub(super) fn read(kind: ReadKind, path: String, watch: bool) -> Request {
+pub(crate) fn read(kind: ReadKind, path: String, watch: bool) -> Request {
     Request::Read(Read { kind, path, watch })
 }
 
 /// What an outcome means for the next step.
-pub(super) enum Answer<'a> {
+pub(crate) enum Answer<'a> {
     Yes(&'a Response),
     No(Error),
     /// The request may have been executed.
@@ -44,7 +44,7 @@ pub(super) enum Answer<'a> {
     Not,
 }
 
-pub(super) fn answer(outcome: &Outcome) -> Answer<'_> {
+pub(crate) fn answer(outcome: &Outcome) -> Answer<'_> {
     match outcome {
         Outcome::Answered(reply) => match &reply.result {
             Ok(response) => Answer::Yes(response),

@@ -188,6 +188,10 @@ impl Recipe for Directory {
         }
     }
 
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.path.clone()].into())
+    }
+
     fn handle(&mut self, event: &Event, out: &mut Out<DirectoryEvent>) {
         self.dispatch(event, out);
     }

@@ -13,10 +13,11 @@ use super::counter::{self, Counter};
 use super::election::{self, Election};
 use super::group::{GroupEvent, GroupMember, GroupWatcher, Member, MemberEvent};
 use super::lock::{self, Kind, Lock};
-use super::queue::{Consumer, ConsumerEvent, Producer, ProducerEvent};
+use super::queue::{ConsumerEvent, Producer, ProducerEvent};
 use super::service::{Directory, DirectoryEvent};
 use super::settings::{Reader, SettingsEvent, Update, Writer, Written};
 use super::steps::{Out, Recipe, RecipeStatus};
+use super::taker::Taker;
 use crate::base::id::Index;
 use crate::client::Event;
 use crate::request::Request;
@@ -333,7 +334,7 @@ kinds! {
     Lock(Lock), Lock;
     Election(Election), Election;
     Producer(Producer), Put;
-    Consumer(Consumer), Take;
+    Consumer(Taker), Take;
     Member(Member), Member;
     Roll(GroupWatcher), Roll;
     Barrier(DoubleBarrier), Barrier;
@@ -415,11 +416,11 @@ impl RecipeSet {
                 self.act::<Producer>(at, output, |one, out| one.put(priority, value, out));
             }
             RecipeCommand::Take { .. } => {
-                self.start(at, Consumer::new(path, name));
-                self.act(at, output, Consumer::take);
+                self.start(at, Taker::new(path, unique, name));
+                self.act(at, output, Taker::take);
             }
-            RecipeCommand::Finish { .. } => self.act(at, output, Consumer::finish),
-            RecipeCommand::GiveBack { .. } => self.act(at, output, Consumer::give_back),
+            RecipeCommand::Finish { .. } => self.act(at, output, Taker::finish),
+            RecipeCommand::GiveBack { .. } => self.act(at, output, Taker::give_back),
             RecipeCommand::Join { .. } => {
                 self.start(at, Member::new(path, unique, data()));
                 self.act(at, output, Member::join);

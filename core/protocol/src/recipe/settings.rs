@@ -238,6 +238,10 @@ impl Recipe for Reader {
         }
     }
 
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some([self.look.path.clone()].into())
+    }
+
     fn handle(&mut self, event: &Event, out: &mut Out<SettingsEvent>) {
         self.dispatch(event, out);
     }
@@ -374,6 +378,14 @@ impl Writer {
         }
     }
 
+    /// Whether the current update may have been applied.
+    pub(crate) const fn is_in_doubt(&self) -> bool {
+        matches!(
+            self.state,
+            Writing::Setting(_) | Writing::Checking(_) | Writing::Stopped(Some(_))
+        )
+    }
+
     fn begin(&mut self, out: &mut Out<Written>) {
         self.state = Writing::Idle;
         if !self.updates.is_empty() {
@@ -481,6 +493,10 @@ impl Recipe for Writer {
             Writing::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,
         }
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<Written>) {

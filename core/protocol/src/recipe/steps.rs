@@ -26,11 +26,11 @@ impl<T> Default for Out<T> {
 }
 
 impl<T> Out<T> {
-    pub(super) fn ask(&mut self, request: Request) {
+    pub(crate) fn ask(&mut self, request: Request) {
         self.requests.push(request);
     }
 
-    pub(super) fn tell(&mut self, event: T) {
+    pub(crate) fn tell(&mut self, event: T) {
         self.told.push(event);
     }
 }
@@ -66,6 +66,12 @@ pub trait Recipe {
     /// the same path in one session.
     fn identify(&mut self, _unique: u128) {}
 
+    /// The recipe needs the watch events of only these znodes and their children. With `None`, it
+    /// gets all events.
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        None
+    }
+
     /// The path of the znode that stands for what the recipe holds. Its driver watches that znode.
     fn held_znode(&self) -> Option<String> {
         None
@@ -76,7 +82,7 @@ pub trait Recipe {
 }
 
 /// A recipe's handlers, one for each kind of event. [`Steps::dispatch`] routes events to them.
-pub(super) trait Steps: Recipe {
+pub(crate) trait Steps: Recipe {
     /// The client has connected. A recipe that was paused resumes.
     fn connected(&mut self, session: SessionId, out: &mut Out<Self::Told>);
 

@@ -153,6 +153,10 @@ impl Recipe for Subtree {
         }
     }
 
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
+    }
+
     fn handle(&mut self, event: &Event, out: &mut Out<SubtreeEvent>) {
         if let Event::Done { outcome, .. } = event {
             self.answered(outcome, out);

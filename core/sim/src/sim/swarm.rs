@@ -14,6 +14,7 @@ mod load;
 mod ordeal;
 mod plan;
 mod reached;
+mod refusals;
 mod scarcity;
 
 use alloc::collections::BTreeSet;
@@ -227,6 +228,11 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         gathered.last.clear();
         failure = scarcity::run(seed, sim.flaw, None, (&mut plan, &mut sent));
     }
+    let refuses = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_refusals);
+    if failure.is_none() && refuses && options.checks && Rng::stream(seed, 98).chance(250) {
+        gathered.last.clear();
+        failure = refusals::run(seed, sim.flaw, &mut plan);
+    }
     let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
     if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
         gathered.last.clear();
@@ -272,6 +278,11 @@ fn needs_life(flaw: Flaw) -> bool {
 /// Whether a flaw shows only when memory or disk space is scarce.
 fn needs_scarcity(flaw: Flaw) -> bool {
     (Flaw::SmallSnapshotCrawls..=Flaw::SmallVoterAdmitted).contains(&flaw)
+}
+
+/// Whether a flaw shows only when servers or an operator get in the way of recipes.
+const fn needs_refusals(flaw: Flaw) -> bool {
+    matches!(flaw, Flaw::ThrottlingEndsRecipe | Flaw::VerdictByName)
 }
 
 /// Whether a flaw shows only when a cluster is overloaded.

@@ -66,12 +66,16 @@ impl Drop for Worker {
     }
 }
 
-/// Stops handing out entries, and waits until no worker has one.
+/// Stops handing out entries, and waits until no worker has one and all new ones are stored.
 pub(super) async fn drain(client: &Client) {
     client.attachment().queues.is_draining = true;
     let mut tasks = client.attachment().queues.tasks.clone();
     tasks.retain(|_, task| task.send(Command::Drain).is_ok());
     for task in tasks.values() {
+        task.closed().await;
+    }
+    let producers = client.attachment().queues.producers.clone();
+    for task in producers.values() {
         task.closed().await;
     }
 }
@@ -135,7 +139,7 @@ async fn serve(client: Client, path: String, mut inbox: UnboundedReceiver<Comman
                     return;
                 }
             }
-            () = sleep_until(task.last_used + task.linger), if task.workers.is_empty() => {
+            () = sleep_until(task.last_used + task.linger), if task.dispatcher.recipe().is_done() => {
                 // New workers send their command under this lock, so none is missed.
                 let queues = &mut client.attachment().queues;
                 if inbox.is_empty() {

@@ -7,11 +7,13 @@ mod report;
 use core::mem;
 use std::collections::{BTreeMap, VecDeque};
 
-use litemap::LiteMap;
 use otterkeeper_protocol::base::rng::Rng;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict, detect_data_loss, failure};
+use otterkeeper_protocol::internal::{
+    Dispatcher, JobEvent, Routes, Verdict, call_for_recipe, detect_data_loss, failure,
+    is_for_application,
+};
 use otterkeeper_protocol::recipe::{Out, Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
 use otterkeeper_protocol::request::{Acl, Error, Reply, Request};
 use otterkeeper_protocol::service::path;
@@ -43,9 +45,10 @@ pub struct Engine {
     request_bytes: usize,
     last_call: u64,
     callers: BTreeMap<u64, Caller>,
-    recipes: LiteMap<u64, Box<Runner<AnyRecipe>>>,
+    recipes: BTreeMap<u64, Box<Runner<AnyRecipe>>>,
+    routes: Routes,
     /// Why this client refused a recipe's request, until that recipe's next success.
-    causes: LiteMap<u64, String>,
+    causes: BTreeMap<u64, String>,
     outputs: VecDeque<Output>,
     reports: Vec<Report>,
 }
@@ -86,8 +89,9 @@ impl Engine {
             request_bytes,
             last_call: 0,
             callers: BTreeMap::new(),
-            recipes: LiteMap::new(),
-            causes: LiteMap::new(),
+            recipes: BTreeMap::new(),
+            routes: Routes::default(),
+            causes: BTreeMap::new(),
             outputs: VecDeque::new(),
             reports: Vec::new(),
         })
@@ -139,11 +143,12 @@ impl Engine {
                 self.input(Input::Reply { link, tag, reply })
             }
             Ok(ServerFrame::Event(event)) => {
-                let before = self.outputs.len();
+                let (before, is_wanted) =
+                    (self.outputs.len(), is_for_application(&self.client, &event));
                 self.input(Input::Watch { link, event });
                 // Events that the client infers from replies are only for recipes.
                 for output in self.outputs.range(before..) {
-                    if let Output::Event(Event::Watch(event)) = output {
+                    if is_wanted && let Output::Event(Event::Watch(event)) = output {
                         self.reports.push(Report::Watch {
                             event: event.clone(),
                         });
@@ -161,10 +166,10 @@ impl Engine {
     pub fn start(&mut self, id: f64, path: &str, spec: JsValue) -> Result<(), JsValue> {
         let spec = from_value(spec)?;
         let unique = u128::from(self.rng.next_u64()) << 64 | u128::from(self.rng.next_u64());
-        self.recipes.insert(
-            id as u64,
-            Box::new(Runner::new(AnyRecipe::new(path, &spec, unique))),
-        );
+        let recipe = AnyRecipe::new(path, &spec, unique);
+        self.routes.add(id as u64, recipe.watched_paths());
+        self.recipes
+            .insert(id as u64, Box::new(Runner::new(recipe)));
         let connected = Event::Connected {
             server: 0,
             session: self.client.session(),
@@ -244,8 +249,17 @@ impl Engine {
         if bytes > self.request_bytes {
             return self.refuse_too_large(id, caller, bytes);
         }
+        // Only the library removes watches, and it must not leave one behind.
+        let is_retried = matches!(caller, Caller::Recipe(..))
+            || matches!(request, Request::RemoveWatches { .. });
         self.callers.insert(id, caller);
-        self.input(Input::Call { id, request });
+        if is_retried {
+            let mut outputs = Vec::new();
+            call_for_recipe(&mut self.client, self.now, id, request, &mut outputs);
+            self.outputs.extend(outputs);
+        } else {
+            self.input(Input::Call { id, request });
+        }
     }
 
     fn refuse_too_large(&mut self, id: u64, caller: Caller, bytes: usize) {
@@ -290,7 +304,11 @@ impl Engine {
     }
 
     fn publish(&mut self, event: Event) -> Option<Report> {
-        for id in Vec::from_iter(self.recipes.keys().copied()) {
+        let receivers = match &event {
+            Event::Watch(event) => self.routes.receivers(event),
+            _ => self.recipes.keys().copied().collect(),
+        };
+        for id in receivers {
             self.drive(id, |runner, out| runner.handle(&event, out));
         }
         Some(match event {
@@ -359,7 +377,10 @@ impl Engine {
             match (&mut update, cause) {
                 (Update::Failed { error }, Some(why)) => error.message = why,
                 (Update::Held { name, .. }, _) if let Some(path) = &znode => name.clone_from(path),
-                (Update::Ended, _) => drop(self.recipes.remove(&id)),
+                (Update::Ended, _) => {
+                    self.recipes.remove(&id);
+                    self.routes.remove(id);
+                }
                 _ => {}
             }
             let id = receiver as f64;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::internal::{
-    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subtree, SubtreeEvent, refusal,
+    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subtree, SubtreeEvent, put_all, refusal,
 };
 use otterkeeper_protocol::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
@@ -29,8 +29,8 @@ pub(crate) enum Spec {
     },
     Members,
     Put {
-        priority: u16,
-        data: Bytes,
+        /// Each value with its priority.
+        values: Vec<(u16, Bytes)>,
     },
     Queue,
     Leader,
@@ -109,8 +109,8 @@ impl AnyRecipe {
             (Self::Subtree(it), Spec::DeleteTree) => translated(out, |out| it.delete(out)),
             (Self::Subtree(it), _) => translated(out, |out| it.create(out)),
             (Self::Reader(it), _) => translated(out, |out| it.read(out)),
-            (Self::Producer(it), Spec::Put { priority, data }) => {
-                translated(out, |out| it.put(priority, data, out))
+            (Self::Producer(it), Spec::Put { values }) => {
+                translated(out, |out| put_all(it, values.into_iter(), out))
             }
             (Self::Writer(it), Spec::Update { version, values }) => {
                 let mut update = settings::Update {
@@ -148,6 +148,7 @@ impl AnyRecipe {
         match self {
             Self::Lock(it) => translated(out, |out| it.release(out)),
             Self::Member(it) => translated(out, |out| it.leave(out)),
+            Self::Queue(it) => it.retire(),
             _ => out.told.push(Update::Ended),
         }
     }
@@ -162,6 +163,10 @@ impl Recipe for AnyRecipe {
 
     fn handle(&mut self, event: &Event, out: &mut Out<Update>) {
         each!(self, it => translated(out, |out| it.handle(event, out)));
+    }
+
+    fn watched_paths(&self) -> Option<Vec<String>> {
+        each!(self, it => it.watched_paths())
     }
 
     fn held_znode(&self) -> Option<String> {

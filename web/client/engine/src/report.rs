@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};
 use otterkeeper_protocol::client::Outcome;
-use otterkeeper_protocol::internal::first_failure;
+use otterkeeper_protocol::internal::{first_failure, no_room_for_claims};
 use otterkeeper_protocol::request::{Error, Response, WatchEvent};
 use serde::Serialize;
 
@@ -94,7 +94,9 @@ impl From<Error> for Update {
 
 impl Update {
     pub(crate) fn failed_at(error: Error, path: String) -> Self {
+        let advice = no_room_for_claims(&path).filter(|_| error == Error::QuotaExceeded);
         let error = Failure {
+            message: advice.unwrap_or_else(|| error.to_string()),
             path: Some(path),
             ..error.into()
         };

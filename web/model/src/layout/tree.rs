@@ -191,6 +191,14 @@ impl TreeLayout {
     }
 }
 
+/// Leaves out the system's znodes, and the receipt that a queue keeps next to each claim.
+pub(crate) fn is_drawn(path: &str) -> bool {
+    let is_receipt = path
+        .split_once("/taken/")
+        .is_some_and(|(_, it)| it.contains('#'));
+    path != "/zookeeper" && !is_receipt
+}
+
 /// Places znodes relative to the raft and to the first leaf.
 struct Walk<'a> {
     is_tall: bool,
@@ -207,7 +215,7 @@ impl Walk<'_> {
     fn children(&mut self, tree: &Tree, path: &str, depth: usize) -> Vec<usize> {
         // Sorting all of a large directory several times a second would take too long.
         const SORTED: usize = 200;
-        let children = tree.children(path).filter(|it| it.path() != "/zookeeper");
+        let children = tree.children(path).filter(|it| is_drawn(it.path()));
         let mut children = Vec::from_iter(children.take(SORTED).map(|it| order(&it)));
         let unsorted = match (children.len(), tree.get(path)) {
             (SORTED, Some(znode)) => {

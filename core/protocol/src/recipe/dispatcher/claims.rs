@@ -1,14 +1,19 @@
 //! Claims in flight. Each is a transaction of its own, because its zxid is its fencing token.
 
+use alloc::string::String;
+use alloc::vec;
 use alloc::vec::Vec;
 
+use super::listing::{Listing, PAGE};
+use super::names::receipt;
+use super::workers::Need;
 use super::{Dispatcher, Events, Step};
-use crate::recipe::requests::{Answer, first_failure, join};
-use crate::request::{Error, Response};
+use crate::recipe::requests::{Answer, first_failure, join, read};
+use crate::request::{CreateMode, Error, List, Op, ReadKind, Request, Response};
 use crate::service::path;
 
 /// Outcomes may arrive in any order, and only a success names its entry.
-#[derive(Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Claims {
     /// The workers whose claims have not succeeded so far.
     ids: Vec<u64>,
@@ -18,32 +23,86 @@ pub(super) struct Claims {
     refusal: Option<(usize, Error)>,
 }
 
-/// The operations of a claim: it checks the entry, and creates a znode.
+/// The operations of a claim. Those on receipts come last.
 const CHECK: usize = 0;
 const CREATE: usize = 1;
+const RECEIPTS: usize = 2;
 
-impl Claims {
-    pub(super) const fn new(ids: Vec<u64>) -> Self {
-        Self {
+impl Dispatcher {
+    /// Sends all claims but the last one, which it returns.
+    pub(super) fn claim(&mut self, limit: usize, out: &mut Events) -> Option<(Request, Step)> {
+        let mut ids = self.workers.needing(Need::Claim, limit);
+        if ids.is_empty() {
+            return None;
+        }
+        let Some(listing) = &self.listing else {
+            let request = read(ReadKind::Children, self.taken.clone(), false);
+            return Some((request, Step::ListingClaims));
+        };
+        if self.lacks_room {
+            // Without any claim to wait for, one worker finds out whether there is room.
+            self.freed = self.freed.max(usize::from(!listing.has_claims()));
+            ids.truncate(self.freed);
+        }
+        let names: Vec<&str> = listing.free().take(ids.len()).collect();
+        if let Some(after) = listing.horizon().filter(|_| names.len() < ids.len()) {
+            let page = List {
+                path: self.entries.clone(),
+                after: after.clone(),
+                limit: PAGE,
+                ..List::default()
+            };
+            return Some((Request::List(page), Step::ListingEntries));
+        }
+        ids.truncate(names.len());
+        let mut requests = Vec::new();
+        for (id, name) in ids.iter().zip(names) {
+            self.workers.assign(*id, Some(name));
+            let worker = self.workers.get_mut(*id)?;
+            (worker.is_verified, worker.is_in_doubt) = (false, true);
+            worker.has_receipt = !self.omits_receipts;
+            let create =
+                |name, data| Op::create(join(&self.taken, name), data, CreateMode::Ephemeral);
+            // Another client may have finished the entry, which also deletes its claim.
+            let path = join(&self.entries, name);
+            let check = Op::Check { path, version: -1 };
+            let mut ops = vec![check, create(name, Some(worker.label.clone()))];
+            // Their workers have lost their claims, but may not know it yet.
+            let outdated = listing.receipts(name);
+            ops.extend(outdated.map(|it| Op::delete(join(&self.taken, it), -1)));
+            if worker.has_receipt {
+                ops.push(create(&receipt(name, &worker.unique), None));
+            }
+            requests.push(Request::Multi(ops));
+        }
+        let last = requests.pop()?;
+        out.requests.extend(requests);
+        self.freed -= if self.lacks_room {
+            ids.len()
+        } else {
+            self.freed
+        };
+        let claims = Claims {
             unanswered: ids.len(),
             ids,
             is_in_doubt: false,
             refusal: None,
-        }
+        };
+        Some((last, Step::Claiming(claims)))
     }
-}
 
-impl Dispatcher {
     pub(super) fn claimed(&mut self, mut claims: Claims, answer: Answer<'_>, out: &mut Events) {
         match answer {
             Answer::Yes(Response::Multi(results)) => match first_failure(results) {
                 Some((CHECK, Error::NoNode) | (CREATE, Error::NodeExists)) => {}
+                // The listing is wrong about the receipts.
+                Some((RECEIPTS.., Error::NoNode | Error::NodeExists)) => self.listing = None,
                 None if let Some(Ok(Response::Created { path, .. })) = results.get(CREATE) => {
-                    claims.ids.retain(|id| {
-                        let worker = &mut self.workers[id];
-                        worker.is_in_doubt = worker.entry.as_deref() != Some(path::name(path));
-                        worker.is_in_doubt
-                    });
+                    let winner = self.workers.holder(path::name(path));
+                    claims.ids.retain(|id| Some(*id) != winner);
+                    if let Some(worker) = winner.and_then(|id| self.workers.get_mut(id)) {
+                        worker.is_in_doubt = false;
+                    }
                 }
                 None => claims.is_in_doubt = true,
                 refusal => claims.refusal = refusal,
@@ -63,10 +122,18 @@ impl Dispatcher {
     }
 
     fn claims_failed(&mut self, claims: Claims, out: &mut Events) {
-        let workers = claims.ids.iter().map(|id| &self.workers[id]);
-        let names: Vec<_> = workers.filter_map(|it| it.entry.clone()).collect();
-        claims.ids.iter().for_each(|id| self.unclaim(*id, out));
+        let mut names: Vec<String> = Vec::new();
+        for id in &claims.ids {
+            if let Some(worker) = self.workers.get_mut(*id) {
+                worker.has_receipt = false;
+                names.extend(worker.entry.clone());
+            }
+            self.unclaim(*id, out);
+        }
+        // Room may have been freed already, or will be when another claim ends.
+        let may_get_room = self.freed > 0 || self.listing.as_ref().is_none_or(Listing::has_claims);
         match (claims.refusal, names.first()) {
+            (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.lacks_room = true,
             (Some((CHECK, error)), Some(name)) => {
                 self.batch_refused(claims.ids, error, join(&self.entries, name), out);
             }

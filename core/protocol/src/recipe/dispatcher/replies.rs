@@ -6,11 +6,14 @@ use alloc::vec::Vec;
 use core::mem;
 
 use super::listing::Listing;
-use super::{Dispatcher, Events, JobEvent, Step, Verdict, Worker};
+use super::names::is_receipt;
+use super::workers::{Need, Worker};
+use super::{Dispatcher, Events, JobEvent, Step, Verdict};
 use crate::client::Outcome;
 use crate::recipe::ensure::{Ensure, Ensured};
 use crate::recipe::requests::{Answer, answer, first_failure, join};
-use crate::request::{Error, Response};
+use crate::request::{Error, Op, Response};
+use crate::service::path;
 
 type Found = Result<Response, Error>;
 
@@ -26,7 +29,7 @@ impl Dispatcher {
             },
             (Step::Watching, Answer::Yes(_)) => (self.is_watching, self.listing) = (true, None),
             (Step::Watching, Answer::No(error)) => {
-                let ids = self.select(usize::MAX, |it| it.verdict.is_none());
+                let ids = self.workers.select(|it| it.verdict.is_none());
                 self.fail(&ids, error, self.path.clone(), out);
             }
             (Step::ListingClaims, Answer::Yes(Response::Children { names, .. })) => {
@@ -34,14 +37,14 @@ impl Dispatcher {
             }
             (Step::ListingEntries, Answer::Yes(Response::Page { znodes, more, .. })) => {
                 if let Some(listing) = &mut self.listing {
-                    listing.add_page(znodes.iter().map(|it| it.name.clone()), *more);
+                    listing.add_page(znodes.iter().map(|it| &*it.name), *more);
                 }
             }
             (Step::ListingClaims, Answer::No(error)) => {
-                self.create_or_fail(self.waiting(), error, self.taken.clone(), out);
+                self.listing_refused(error, self.taken.clone(), out);
             }
             (Step::ListingEntries, Answer::No(error)) => {
-                self.create_or_fail(self.waiting(), error, self.entries.clone(), out);
+                self.listing_refused(error, self.entries.clone(), out);
             }
             (Step::Verifying(ids), Answer::Yes(Response::Multi(results))) => {
                 for (id, pair) in ids.into_iter().zip(results.chunks_exact(2)) {
@@ -52,13 +55,15 @@ impl Dispatcher {
                 self.batch_refused(ids, error, self.entries.clone(), out);
             }
             (Step::Releasing(owners), answer) => self.released(&owners, answer, out),
-            // The outcome is unknown, so the read is sent again.
+            (Step::Discarding, Answer::Yes(_) | Answer::No(_)) => drop(self.leftovers.pop()),
+            // The outcome is unknown, so the request is sent again.
             _ => {}
         }
     }
 
-    fn waiting(&self) -> Vec<u64> {
-        self.select(usize::MAX, |it| it.entry.is_none())
+    fn listing_refused(&mut self, error: Error, parent: String, out: &mut Events) {
+        let ids = self.workers.needing(Need::Claim, usize::MAX);
+        self.create_or_fail(ids, error, parent, out);
     }
 
     /// Retries one by one, so that a limit on size or memory fails only the workers beyond it.
@@ -92,7 +97,7 @@ impl Dispatcher {
 
     /// Reports a failure, after one attempt to give the worker's claim back.
     fn abandon(&mut self, id: u64, failure: JobEvent, out: &mut Events) {
-        match self.workers.get_mut(&id) {
+        match self.workers.get_mut(id) {
             Some(worker) if worker.entry.is_some() && worker.failure.is_none() => {
                 (worker.verdict, worker.failure) = (Some(Verdict::GiveBack), Some(failure));
             }
@@ -102,51 +107,63 @@ impl Dispatcher {
 
     /// Lets a worker wait again, unless it has left meanwhile.
     pub(super) fn unclaim(&mut self, id: u64, out: &mut Events) {
-        match self.workers.get_mut(&id) {
-            Some(worker) if worker.verdict.is_none() => worker.entry = None,
+        match self.workers.get(id) {
+            Some(worker) if worker.verdict.is_none() => self.unassign(id),
             _ => self.end(id, JobEvent::Done, out),
         }
     }
 
     fn verified(&mut self, id: u64, claim: &Found, entry: &Found, out: &mut Events) {
-        let Some(worker) = self.workers.get_mut(&id) else {
+        let Some(worker) = self.workers.get_mut(id) else {
             return;
         };
         let name = worker.entry.clone().unwrap_or_default();
         let token = match claim {
             Ok(Response::Data { data, stat })
-                if stat.ephemeral_owner == self.session && data.as_ref() == Some(&worker.label) =>
+                if self.session.is_none_or(|it| it == stat.ephemeral_owner)
+                    && data.as_ref() == Some(&worker.label) =>
             {
                 stat.czxid
             }
             // Its own ACL hides the claim that it has just made, which must not block the entry.
-            Err(Error::NoAuth) if worker.value.is_none() && !worker.is_in_doubt => {
+            Err(Error::NoAuth) if worker.job.is_none() && !worker.is_in_doubt => {
                 worker.is_verified = true;
                 return self.fail(&[id], Error::NoAuth, join(&self.taken, &name), out);
             }
             Err(error) if *error != Error::NoNode => {
                 return self.end(id, JobEvent::Failed(*error, join(&self.taken, &name)), out);
             }
-            _ if worker.value.is_none() => return self.unclaim(id, out),
+            _ if worker.job.is_none() => return self.unclaim(id, out),
             _ if has_succeeded(worker, entry) => return self.end(id, JobEvent::Done, out),
             _ => return self.end(id, JobEvent::Lost, out),
         };
         (worker.is_verified, worker.is_in_doubt) = (true, false);
-        if worker.value.is_some() || worker.verdict.is_some() {
+        let is_gone = match entry {
+            // An entry that is younger than the claim only has the same name.
+            Ok(Response::Data { stat, .. }) => stat.czxid > token,
+            other => *other == Err(Error::NoNode),
+        };
+        if worker.job.is_some() || worker.verdict.is_some() {
+            if is_gone && worker.verdict != Some(Verdict::GiveBack) {
+                self.abandon(id, JobEvent::Lost, out);
+            }
             return;
         }
         match entry {
-            Ok(Response::Data { data, .. }) => {
+            Ok(Response::Data { data, .. }) if !is_gone => {
                 let value = data.clone().unwrap_or_default();
-                worker.value = Some(value.clone());
+                worker.job = Some(value.clone());
                 out.tell((id, JobEvent::Taken { name, value, token }));
             }
-            Ok(_) | Err(Error::NoNode) => {
-                // Someone has just deleted the entry. The worker waits for another one.
-                worker.entry = None;
-                self.orphans.push(name);
+            Err(error) if !is_gone => self.fail(&[id], *error, join(&self.entries, &name), out),
+            // Someone has just deleted the entry. The worker waits for another one.
+            _ => {
+                let receipt = self.workers.get(id).and_then(|it| self.receipt_of(it));
+                let paths = receipt.into_iter().chain([join(&self.taken, &name)]);
+                self.leftovers
+                    .insert(0, paths.map(|it| Op::delete(it, -1)).collect());
+                self.unassign(id);
             }
-            Err(error) => self.fail(&[id], *error, join(&self.entries, &name), out),
         }
     }
 
@@ -156,27 +173,36 @@ impl Dispatcher {
         match answer {
             Answer::Yes(Response::Multi(results)) => {
                 let Some((index, error)) = first_failure(results) else {
-                    return ids.iter().for_each(|id| self.end(*id, JobEvent::Done, out));
+                    return ids
+                        .iter()
+                        .for_each(|id| self.end_without_receipt(*id, JobEvent::Done, out));
                 };
-                let Some((id, parent)) = owners.get(index).cloned() else {
+                let Some((id, path)) = owners.get(index) else {
                     return;
                 };
-                match error {
-                    Error::NoNode if parent == self.taken => self.end(id, JobEvent::Lost, out),
-                    Error::NoNode if parent == self.entries => {
-                        self.abandon(id, JobEvent::Lost, out);
+                let parent = path::parent(path);
+                match (error, self.workers.get_mut(*id)) {
+                    // The verification finds out whether the claim is gone too.
+                    (Error::NoNode, Some(worker)) if is_receipt(path::name(path)) => {
+                        (worker.has_receipt, worker.is_verified) = (false, false);
                     }
-                    _ => self.create_or_fail(vec![id], error, parent, out),
+                    (Error::NoNode, _) if parent == self.taken => {
+                        self.end(*id, JobEvent::Lost, out)
+                    }
+                    (Error::NoNode, _) if parent == self.entries => {
+                        self.abandon(*id, JobEvent::Lost, out);
+                    }
+                    _ => self.create_or_fail(vec![*id], error, parent.into(), out),
                 }
             }
             Answer::No(error) => {
                 // Only the last operation can be a creation, whose parent may be missing.
-                let (_, parent) = owners.last().cloned().unwrap_or_default();
-                self.batch_refused(ids, error, parent, out);
+                let last = owners.last().map_or("", |(_, path)| path);
+                self.batch_refused(ids, error, path::parent(last).into(), out);
             }
             _ => {
                 for id in ids {
-                    if let Some(worker) = self.workers.get_mut(&id) {
+                    if let Some(worker) = self.workers.get_mut(id) {
                         (worker.is_verified, worker.is_in_doubt) = (false, true);
                     }
                 }

@@ -1,71 +1,30 @@
-//! What producers and consumers do after an unknown outcome.
+//! How a producer batches its values, and what it does after a refusal.
 
 use super::*;
-use crate::request::{Reply, Stat};
+use crate::request::Reply;
 
-const SESSION: SessionId = SessionId(5);
-
-fn done<R: Steps>(recipe: &mut R, result: Result<Response, Error>) -> Out<R::Told> {
+fn done(producer: &mut Producer, result: Result<Response, Error>) -> Out<ProducerEvent> {
     let (mut out, zxid) = (Out::default(), Index(0));
-    recipe.answered(&Outcome::Answered(Reply { zxid, result }), &mut out);
+    producer.answered(&Outcome::Answered(Reply { zxid, result }), &mut out);
     out
 }
 
-fn stat(czxid: u64) -> Stat {
-    Stat {
-        czxid: Index(czxid),
-        ephemeral_owner: SESSION,
-        ..Stat::default()
-    }
+fn created(name: &str) -> Result<Response, Error> {
+    let path = format!("/q/entries/{name}");
+    Ok(Response::Created { path, stat: None })
 }
 
-/// A consumer that does not know whether its claim succeeded, and that claim as a read returns it.
-fn in_doubt(unique: u128) -> (Consumer, Response) {
-    let mut consumer = Consumer::new("/q", "worker");
-    consumer.identify(unique);
-    consumer.connected(SESSION, &mut Out::default());
-    consumer.take(&mut Out::default());
-    let children = |names| {
-        Ok(Response::Children {
-            names,
-            stat: stat(1),
-        })
-    };
-    done(&mut consumer, children(vec!["entry".into()]));
-    let request = done(&mut consumer, children(Vec::new())).requests.remove(0);
-    let Request::Write(Op::Create { data, .. }) = request else {
-        panic!("{request:?} is no claim");
-    };
-    done(&mut consumer, Err(Error::OutcomeUnknown));
-    (
-        consumer,
-        Response::Data {
-            data,
-            stat: stat(7),
-        },
-    )
+fn batch(count: usize, bytes: usize) -> (Producer, Out<ProducerEvent>) {
+    let (mut producer, mut out) = (Producer::new("/q"), Out::default());
+    let value = Bytes::from(alloc::vec![0; bytes]);
+    producer.put_all((0..count).map(|_| (100, value.clone())), &mut out);
+    (producer, out)
 }
 
-#[test]
-fn a_consumer_adopts_only_its_own_claim() {
-    let ((mut winner, claim), (mut loser, _)) = (in_doubt(1), in_doubt(2));
-    let entry = read(ReadKind::Data, "/q/entries/entry".into(), false);
-    assert_eq!(done(&mut winner, Ok(claim.clone())).requests, [entry]);
-    let list = read(ReadKind::Children, "/q/entries".into(), true);
-    assert_eq!(done(&mut loser, Ok(claim)).requests, [list]);
-}
-
-#[test]
-fn a_repeated_give_back_spares_the_next_consumers_claim() {
-    for (czxid, requests) in [(7, vec![delete("/q/taken/entry".into())]), (8, vec![])] {
-        let (mut consumer, claim) = in_doubt(1);
-        consumer.give_back(&mut Out::default());
-        done(&mut consumer, Ok(claim));
-        let next = done(&mut consumer, Err(Error::OutcomeUnknown));
-        assert!(matches!(next.requests[..], [Request::Read(_)]));
-        let next = done(&mut consumer, Ok(Response::Stat(stat(czxid))));
-        assert_eq!(next.requests, requests);
-    }
+/// The number of values in each request.
+fn sizes(out: &Out<ProducerEvent>) -> Vec<usize> {
+    let ops = out.requests.iter().filter_map(Request::ops);
+    ops.map(<[Op]>::len).collect()
 }
 
 #[test]
@@ -75,4 +34,38 @@ fn a_put_with_an_unknown_outcome_is_reported_and_not_repeated() {
     let out = done(&mut producer, Err(Error::OutcomeUnknown));
     assert_eq!(out.told, [ProducerEvent::Failed(Error::OutcomeUnknown)]);
     assert_eq!(out.requests, []);
+}
+
+#[test]
+fn all_values_of_a_batch_share_an_unknown_outcome() {
+    let (mut producer, out) = batch(3, 1);
+    assert_eq!(sizes(&out), [3]);
+    let out = done(&mut producer, Err(Error::OutcomeUnknown));
+    assert_eq!(
+        out.told,
+        [const { ProducerEvent::Failed(Error::OutcomeUnknown) }; 3]
+    );
+    assert_eq!(out.requests, []);
+}
+
+#[test]
+fn a_refused_batch_fails_only_the_values_that_do_not_fit() {
+    let (mut producer, _) = batch(2, 1);
+    let results = [Err(Error::Ok), Err(Error::QuotaExceeded)].into();
+    let out = done(&mut producer, Ok(Response::Multi(results)));
+    assert_eq!((sizes(&out), out.told), ([1].into(), Vec::new()));
+    let stored = ProducerEvent::Stored { name: "a".into() };
+    assert_eq!(done(&mut producer, created("a")).told, [stored]);
+    let out = done(&mut producer, Err(Error::QuotaExceeded));
+    assert_eq!(out.told, [ProducerEvent::Failed(Error::QuotaExceeded)]);
+}
+
+#[test]
+fn batches_grow_only_as_far_as_the_servers_have_accepted_them() {
+    let (mut producer, out) = batch(20, 10_000);
+    assert_eq!(sizes(&out), [1]);
+    assert_eq!(sizes(&done(&mut producer, created("a"))), [3]);
+    let results = ["b", "c", "d"].map(created).into();
+    let out = done(&mut producer, Ok(Response::Multi(results)));
+    assert_eq!((sizes(&out), out.told.len()), ([9].into(), 3));
 }

@@ -13,7 +13,7 @@ pub use super::load::Workload;
 use super::ordeal::Ordeal;
 pub use super::ordeal::{Lasting, OrdealKind};
 pub use super::scarcity::Scarcity;
-use super::{Failure, Gathered, load, mix_versions, scarcity};
+use super::{Failure, Gathered, load, mix_versions, refusals, scarcity};
 use crate::base::rng::Rng;
 use crate::config::Flaw;
 use crate::sim::world::machine::AMPLE_SHARE;
@@ -26,6 +26,7 @@ pub enum Part {
     Load(Workload),
     Life(Episode),
     Scarcity(Scarcity),
+    Refusals,
 }
 
 /// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
@@ -37,6 +38,7 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
         Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
         Part::Life(episode) => simulate_episode(seed, episode, flaw).failure,
         Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
+        Part::Refusals => refusals::run(seed, flaw, unused.0),
     }
 }
 

@@ -273,21 +273,15 @@ impl<'a> Ordeal<'a> {
             });
             let (path, kind) = ("/ours".into(), Kind::Exclusive);
             let wish = RecipeCommand::Lock { path, kind };
-            let lock = SimAction::Recipe { client: ours, wish };
-            self.sim.intervene(&lock);
+            self.sim
+                .intervene(&SimAction::Recipe { client: ours, wish });
             self.sim
                 .add_contender((library, Task::Lock), servers, TIMEOUT);
             let hold =
                 |sim: &Sim| sim.contenders[HOLDER].holds() && sim.tokens(OURS[0]).next().is_some();
-            // A small limit may throttle the request, and recipes leave it to their caller to try again.
-            for _ in 0..5 {
-                if !self.wait(Span::from_ms(2_000), hold)? {
-                    self.sim.intervene(&lock);
-                }
-            }
             self.demand(
                 Property::MajorityCommits,
-                Span(SET_UP.0 / 2),
+                SET_UP,
                 "both locks are taken",
                 hold,
             )?;

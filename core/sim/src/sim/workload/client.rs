@@ -14,7 +14,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
-use otterkeeper_node::internal::remove_window;
+use otterkeeper_node::internal::{call_for_recipe, remove_window};
 
 use self::application::Application;
 use self::interventions::Intent;
@@ -126,6 +126,9 @@ pub(crate) struct Client {
     firsts: LiteMap<u64, (Since, Index)>,
     worker: Option<Worker>,
     recipes: recipe::RecipeSet,
+    /// The calls of recipes that the core's client is yet to get.
+    recipe_calls: Vec<u64>,
+    flaw: Option<Flaw>,
     application: Application,
     pub(crate) crowd: Option<Box<Crowd>>,
     /// What has arrived since the process was paused. `None` while the process runs.
@@ -187,6 +190,8 @@ impl Client {
             firsts: LiteMap::new(),
             worker,
             recipes: recipe::RecipeSet::default(),
+            recipe_calls: Vec::new(),
+            flaw,
             application: Application::default(),
             crowd: None,
             paused: None,
@@ -390,6 +395,14 @@ impl Client {
         Input::Call { id, request }
     }
 
+    fn new_recipe_call(&mut self, request: Request) -> Input {
+        let call = self.new_call(request);
+        if !Flaw::ThrottlingEndsRecipe.is(self.flaw) {
+            self.recipe_calls.push(self.last_call);
+        }
+        call
+    }
+
     /// Begins another session, without what the client knew of the one before.
     fn begin_anew(&mut self, context: &ClientContext<'_>) {
         self.core = client::Client::new(self.config, self.rng.next_u64(), context.now);
@@ -407,7 +420,13 @@ impl Client {
     fn inputs(&mut self, context: &mut ClientContext<'_>, mut inputs: VecDeque<Input>) -> Verdict {
         let mut out = Vec::new();
         while let Some(input) = inputs.pop_front() {
-            self.core.handle(context.now, input, &mut out);
+            match input {
+                Input::Call { id, request } if self.recipe_calls.contains(&id) => {
+                    self.recipe_calls.retain(|it| *it != id);
+                    call_for_recipe(&mut self.core, context.now, id, request, &mut out);
+                }
+                input => self.core.handle(context.now, input, &mut out),
+            }
             for output in out.drain(..) {
                 match output {
                     Output::Open { link, server } => self.open(context, link, server),
@@ -438,7 +457,7 @@ impl Client {
     ) {
         for (place, request) in wanted.requests {
             context.oracle.intervened(&request);
-            inputs.push_back(self.new_call(request));
+            inputs.push_back(self.new_recipe_call(request));
             self.recipes.asked(place, self.last_call);
         }
         for event in &wanted.told {
@@ -452,7 +471,7 @@ impl Client {
     pub(crate) fn direct_crowd(
         &mut self,
         context: &mut ClientContext<'_>,
-        act: fn(&mut Crowd) -> Verdict,
+        act: impl FnOnce(&mut Crowd) -> Verdict,
     ) -> Verdict {
         let mut inputs = VecDeque::new();
         self.with_crowd(act, &mut inputs)?;
@@ -464,17 +483,16 @@ impl Client {
         act: impl FnOnce(&mut Crowd) -> Verdict,
         inputs: &mut VecDeque<Input>,
     ) -> Verdict {
-        let Some(crowd) = &mut self.crowd else {
+        let Some(mut crowd) = self.crowd.take() else {
             return Ok(());
         };
-        act(crowd)?;
+        let verdict = act(&mut crowd);
         for (who, request) in crowd.requests.drain(..) {
-            self.last_call += 1;
-            let id = self.last_call;
-            crowd.callers.insert(id, who);
-            inputs.push_back(Input::Call { id, request });
+            inputs.push_back(self.new_recipe_call(request));
+            crowd.callers.insert(self.last_call, who);
         }
-        Ok(())
+        self.crowd = Some(crowd);
+        verdict
     }
 
     fn close_connection(&self, context: &mut ClientContext<'_>) {

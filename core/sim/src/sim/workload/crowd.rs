@@ -1,107 +1,164 @@
-//! Many recipes on one session, as a pool of workers in one process runs them: consumers of one
+//! Many recipes on one session, as a pool of workers in one process runs them: workers on one
 //! queue, contenders for one lock, and producers. The crowd checks that no two of them are given
 //! the same thing.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::mem;
 
 use bytes::Bytes;
+use otterkeeper_node::internal::{self, Dispatcher, JobEvent, omit_receipts, put_all};
 
 use crate::base::id::Index;
 use crate::client::Event;
+use crate::config::Flaw;
 use crate::recipe::lock::{Kind, Lock, LockEvent};
-use crate::recipe::queue::{Consumer, ConsumerEvent, Producer, ProducerEvent};
+use crate::recipe::queue::{Producer, ProducerEvent};
 use crate::recipe::{Out, Recipe};
-use crate::request::Request;
+use crate::request::{Error, Request};
 use crate::sim::Property;
 use crate::sim::verify::oracle::{Verdict, broken};
 
-/// The queue that the consumers take from.
+/// The queue that the workers take from.
 pub(crate) const JOBS: &str = "/jobs";
-/// The queue that the producers fill. Nobody takes from it.
+/// A queue that nobody takes from.
 pub(crate) const RESULTS: &str = "/results";
-/// Consumers, and also producers: more than a session keeps replies.
-const WORKERS: usize = 40;
 const CONTENDERS: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Who {
-    Consumer(usize),
+    Dispatcher(usize),
     Contender(usize),
     Producer(usize),
 }
 
+/// What a crowd consists of.
+pub(crate) struct Shape<'a> {
+    /// Tells this crowd's znodes and values from those of others.
+    pub(crate) id: u8,
+    pub(crate) dispatchers: usize,
+    /// The workers of each dispatcher.
+    pub(crate) workers: u64,
+    /// The queue of each producer.
+    pub(crate) producers: &'a [&'static str],
+}
+
 #[derive(Clone)]
+struct Supplier {
+    producer: Producer,
+    queue: &'static str,
+    unanswered: VecDeque<Bytes>,
+}
+
+#[derive(Clone, Default)]
 pub(crate) struct Crowd {
-    consumers: Vec<Consumer>,
+    id: u8,
+    dispatchers: Vec<Dispatcher>,
     contenders: Vec<Lock>,
-    producers: Vec<Producer>,
+    suppliers: Vec<Supplier>,
     /// The requests that are yet to be sent, and the sender of each open call.
     pub(super) requests: Vec<(Who, Request)>,
     pub(super) callers: BTreeMap<u64, Who>,
-    /// Who was given each fencing token.
-    tokens: BTreeMap<Index, Who>,
-    holders: Vec<Who>,
+    /// The workers that have not started or have failed, each with its dispatcher.
+    resting: Vec<(usize, u64)>,
+    /// The value of each job that has no verdict yet.
+    jobs: BTreeMap<(usize, u64), Bytes>,
+    holder: Option<usize>,
+    tokens: BTreeSet<Index>,
+    last_value: u64,
+    is_ending: bool,
     pub(crate) jobs_done: u64,
-    /// Values that were put, and those of them that were reported as stored or as failed.
-    pub(crate) put: usize,
-    pub(crate) stored: usize,
-    pub(crate) failed: usize,
+    /// The values that were reported as stored, with their queues.
+    pub(crate) stored: Vec<(&'static str, Bytes)>,
+    /// The values that a worker had, and wanted out of the queue.
+    pub(crate) settled: BTreeSet<Bytes>,
+    /// The errors that workers have failed with.
+    pub(crate) errors: BTreeSet<Error>,
 }
 
 impl Crowd {
     /// Makes the recipes of a client that is about to connect.
-    pub(crate) fn new(tells_claims_apart: bool) -> Self {
-        let consumer = |place: usize| {
-            let mut consumer = Consumer::new(JOBS, "worker");
-            if tells_claims_apart {
-                consumer.identify(place as u128);
+    pub(crate) fn new(shape: &Shape<'_>, flaw: Option<Flaw>) -> Self {
+        let unique = |place: usize| u128::from(shape.id) << 96 | (place as u128) << 64;
+        let dispatcher = |place| {
+            let looks_alike = Flaw::WritesOutrunReplies.is(flaw);
+            let mut dispatcher = Dispatcher::new(JOBS, if looks_alike { 0 } else { unique(place) });
+            if Flaw::VerdictByName.is(flaw) {
+                omit_receipts(&mut dispatcher);
             }
-            consumer
+            dispatcher
         };
-        let lock = |place: usize| Lock::new("/turn", Kind::Exclusive, place as u128, Bytes::new());
+        let lock = |place| Lock::new("/turn", Kind::Exclusive, unique(place), Bytes::new());
+        let supplier = |queue: &&'static str| Supplier {
+            producer: Producer::new(queue),
+            queue,
+            unanswered: VecDeque::new(),
+        };
+        let workers = |place| (0..shape.workers).map(move |id| (place, id));
         Self {
-            consumers: (0..WORKERS).map(consumer).collect(),
+            id: shape.id,
+            dispatchers: (0..shape.dispatchers).map(dispatcher).collect(),
             contenders: (0..CONTENDERS).map(lock).collect(),
-            producers: (0..WORKERS).map(|_| Producer::new(RESULTS)).collect(),
-            requests: Vec::new(),
-            callers: BTreeMap::new(),
-            tokens: BTreeMap::new(),
-            holders: Vec::new(),
-            jobs_done: 0,
-            put: 0,
-            stored: 0,
-            failed: 0,
+            suppliers: shape.producers.iter().map(supplier).collect(),
+            resting: (0..shape.dispatchers).flat_map(workers).collect(),
+            ..Self::default()
         }
     }
 
+    /// Starts the workers and contenders that are not running.
     pub(crate) fn start(&mut self) -> Verdict {
-        (0..WORKERS).try_for_each(|it| self.consume(it, Consumer::take))?;
+        for (place, id) in mem::take(&mut self.resting) {
+            self.dispatch(place, |it, _| it.take(id, "worker"))?;
+        }
         (0..CONTENDERS).try_for_each(|it| self.contend(it, Lock::acquire))
     }
 
-    /// Finishes the jobs that are held, and passes the lock on.
-    pub(crate) fn let_go(&mut self) -> Verdict {
-        for who in core::mem::take(&mut self.holders) {
-            match who {
-                Who::Consumer(place) => self.consume(place, Consumer::finish)?,
-                Who::Contender(place) => self.contend(place, Lock::release)?,
-                Who::Producer(_) => {}
+    /// Ends the jobs that are held, and passes the lock on.
+    pub(crate) fn let_go(&mut self, mut draw: impl FnMut() -> internal::Verdict) -> Verdict {
+        for ((place, id), value) in mem::take(&mut self.jobs) {
+            let verdict = draw();
+            if verdict != internal::Verdict::GiveBack {
+                self.settled.insert(value);
             }
+            self.dispatch(place, |it, out| it.release(id, verdict, out))?;
+        }
+        let holder = self.holder.take();
+        holder.map_or(Ok(()), |place| self.contend(place, Lock::release))
+    }
+
+    /// Gives up everything that is held or awaited, for good.
+    pub(crate) fn end(&mut self) -> Verdict {
+        self.is_ending = true;
+        for place in 0..self.dispatchers.len() {
+            self.dispatch(place, Dispatcher::dismiss_waiting)?;
+        }
+        self.let_go(|| internal::Verdict::GiveBack)?;
+        (0..CONTENDERS).try_for_each(|it| self.contend(it, Lock::release))
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.dispatchers.iter().all(Dispatcher::is_done)
+            && self.contenders.iter().all(Lock::is_idle)
+    }
+
+    /// Has every producer put so many values, which rise.
+    pub(crate) fn put(&mut self, count: u64) -> Verdict {
+        for place in 0..self.suppliers.len() {
+            let numbers = self.last_value..self.last_value + count;
+            self.last_value = numbers.end;
+            let values =
+                Vec::from_iter(numbers.map(|it| Bytes::from(format!("{}-{it:06}", self.id))));
+            self.suppliers[place].unanswered.extend(values.clone());
+            let values = values.into_iter().map(|value| (100, value));
+            self.produce(place, |it, out| put_all(it, values, out));
         }
         Ok(())
     }
 
-    /// Has every producer put a value of its own.
-    pub(crate) fn put_results(&mut self) -> Verdict {
-        for place in 0..WORKERS {
-            self.put += 1;
-            let value = Bytes::from(format!("{}", self.put));
-            self.produce(place, |it, out| it.put(100, value, out));
-        }
-        Ok(())
+    pub(crate) fn is_putting(&self) -> bool {
+        self.suppliers.iter().any(|it| !it.unanswered.is_empty())
     }
 
     pub(super) fn handle(&mut self, event: &Event) -> Verdict {
@@ -109,14 +166,17 @@ impl Crowd {
             let caller = self.callers.remove(id);
             return caller.map_or(Ok(()), |who| self.tell(who, event));
         }
-        let workers = (0..WORKERS).flat_map(|it| [Who::Consumer(it), Who::Producer(it)]);
-        let mut all = workers.chain((0..CONTENDERS).map(Who::Contender));
+        let dispatchers = (0..self.dispatchers.len()).map(Who::Dispatcher);
+        let producers = (0..self.suppliers.len()).map(Who::Producer);
+        let mut all = dispatchers
+            .chain(producers)
+            .chain((0..CONTENDERS).map(Who::Contender));
         all.try_for_each(|who| self.tell(who, event))
     }
 
     fn tell(&mut self, who: Who, event: &Event) -> Verdict {
         match who {
-            Who::Consumer(place) => self.consume(place, |it, out| it.handle(event, out)),
+            Who::Dispatcher(place) => self.dispatch(place, |it, out| it.handle(event, out)),
             Who::Contender(place) => self.contend(place, |it, out| it.handle(event, out)),
             Who::Producer(place) => {
                 self.produce(place, |it, out| it.handle(event, out));
@@ -125,28 +185,39 @@ impl Crowd {
         }
     }
 
-    fn consume(
+    fn dispatch(
         &mut self,
         place: usize,
-        act: impl FnOnce(&mut Consumer, &mut Out<ConsumerEvent>),
+        act: impl FnOnce(&mut Dispatcher, &mut Out<(u64, JobEvent)>),
     ) -> Verdict {
-        let who = Who::Consumer(place);
-        for event in run(&mut self.consumers[place], act, who, &mut self.requests) {
+        let who = Who::Dispatcher(place);
+        for (id, event) in run(&mut self.dispatchers[place], act, who, &mut self.requests) {
             match event {
-                ConsumerEvent::Taken { token, .. } => self.grant(token, who)?,
-                ConsumerEvent::Suspended | ConsumerEvent::Resumed => {}
-                end => {
-                    self.jobs_done += u64::from(end == ConsumerEvent::Finished);
-                    self.holders.retain(|it| *it != who);
-                    run(
-                        &mut self.consumers[place],
-                        Consumer::take,
-                        who,
-                        &mut self.requests,
-                    );
+                JobEvent::Taken { token, value, .. } => {
+                    self.grant(token)?;
+                    self.jobs.insert((place, id), value);
+                }
+                JobEvent::Suspended => {}
+                JobEvent::Failed(error, _) => {
+                    self.jobs.remove(&(place, id));
+                    self.errors.insert(error);
+                    self.resting.push((place, id));
+                }
+                JobEvent::Done | JobEvent::Lost => {
+                    self.jobs.remove(&(place, id));
+                    self.jobs_done += u64::from(event == JobEvent::Done);
+                    if !self.is_ending {
+                        self.dispatchers[place].take(id, "worker");
+                    }
                 }
             }
         }
+        run(
+            &mut self.dispatchers[place],
+            Dispatcher::flush,
+            who,
+            &mut self.requests,
+        );
         Ok(())
     }
 
@@ -159,25 +230,23 @@ impl Crowd {
         for event in run(&mut self.contenders[place], act, who, &mut self.requests) {
             match event {
                 LockEvent::Acquired { token } => {
-                    if self
-                        .holders
-                        .iter()
-                        .any(|it| matches!(it, Who::Contender(_)))
-                    {
+                    if self.holder.replace(place).is_some() {
                         let text = String::from("two recipes of one session hold the lock");
                         return broken(Property::OneHolder, text);
                     }
-                    self.grant(token, who)?;
+                    self.grant(token)?;
                 }
-                LockEvent::Suspended | LockEvent::Resumed => {}
-                _ => {
-                    self.holders.retain(|it| *it != who);
-                    run(
-                        &mut self.contenders[place],
-                        Lock::acquire,
-                        who,
-                        &mut self.requests,
-                    );
+                LockEvent::Suspended | LockEvent::Resumed | LockEvent::Failed(_) => {}
+                LockEvent::Lost | LockEvent::Released => {
+                    self.holder.take_if(|it| *it == place);
+                    if !self.is_ending {
+                        run(
+                            &mut self.contenders[place],
+                            Lock::acquire,
+                            who,
+                            &mut self.requests,
+                        );
+                    }
                 }
             }
         }
@@ -185,24 +254,24 @@ impl Crowd {
     }
 
     fn produce(&mut self, place: usize, act: impl FnOnce(&mut Producer, &mut Out<ProducerEvent>)) {
-        let who = Who::Producer(place);
-        for event in run(&mut self.producers[place], act, who, &mut self.requests) {
-            match event {
-                ProducerEvent::Stored { .. } => self.stored += 1,
-                ProducerEvent::Failed(_) => self.failed += 1,
+        let (who, supplier) = (Who::Producer(place), &mut self.suppliers[place]);
+        for event in run(&mut supplier.producer, act, who, &mut self.requests) {
+            if let (Some(value), ProducerEvent::Stored { .. }) =
+                (supplier.unanswered.pop_front(), event)
+            {
+                self.stored.push((supplier.queue, value));
             }
         }
     }
 
-    fn grant(&mut self, token: Index, who: Who) -> Verdict {
-        self.holders.push(who);
-        match self.tokens.insert(token, who) {
-            Some(other) if other != who => {
-                let text = format!("{other:?} and {who:?} of one session both got token {token}");
-                broken(Property::OneHolder, text)
-            }
-            _ => Ok(()),
+    fn grant(&mut self, token: Index) -> Verdict {
+        if self.tokens.insert(token) {
+            return Ok(());
         }
+        broken(
+            Property::OneHolder,
+            format!("two recipes of one session both got token {token}"),
+        )
     }
 }
 

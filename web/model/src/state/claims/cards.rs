@@ -160,10 +160,17 @@ impl Model {
 
     /// The notification that a client's card keeps: the first, which the others follow from.
     pub(crate) fn notification(&self, id: ClientId) -> Option<&WatchEvent> {
+        // A consumer hears of every change to its queue, but only a new entry is news.
+        let recipes = self.cluster().recipes(id);
+        let queue = recipes.iter().find(|it| it.kind == RecipeKind::Consumer);
+        let is_news = |event: &WatchEvent| {
+            queue.is_none_or(|it| !event.path.starts_with(it.path))
+                || queue_of_new_entry(event).is_some()
+        };
         self.client_events()
             .rev()
             .find_map(|(client, event)| match event {
-                ClientEvent::Watch(event) if client == id => Some(event),
+                ClientEvent::Watch(event) if client == id && is_news(event) => Some(event),
                 _ => None,
             })
     }
@@ -369,4 +376,10 @@ impl Model {
         };
         self.stores().into_iter().map(storage).collect()
     }
+}
+
+/// The queue that this event reports a new entry of.
+pub(super) fn queue_of_new_entry(event: &WatchEvent) -> Option<&str> {
+    let (queue, _) = event.path.split_once("/entries/")?;
+    (event.kind == EventKind::NodeCreated).then_some(queue)
 }

@@ -1,10 +1,11 @@
 //! What ties znodes to clients on the ZooKeeper stage. Only one lesson draws it as threads.
 
-use otterkeeper_sim::recipe::RecipeKind;
+use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
 use otterkeeper_sim::sim::{ClientId, End, PacketBody};
 
+use super::cards::queue_of_new_entry;
 use crate::layout::geometry::Point;
-use crate::layout::tree::TreeLayout;
+use crate::layout::tree::{TreeLayout, is_drawn};
 use crate::state::{Guest, Model};
 
 /// How many threads of a kind a client has at most.
@@ -57,7 +58,10 @@ impl Model {
     fn ties(&self, id: ClientId) -> Vec<(Tie, &str)> {
         let (cluster, mut ties) = (self.cluster(), Vec::new());
         if let Some((tree, session)) = self.newest_tree().zip(self.session_of(id)) {
-            let owned = tree.ephemerals(session).take(THREADS);
+            let owned = tree
+                .ephemerals(session)
+                .filter(|it| is_drawn(it))
+                .take(THREADS);
             ties.extend(owned.map(|path| (Tie::Owns, path)));
         }
         for znode in self.deleted_znodes() {
@@ -76,11 +80,13 @@ impl Model {
         // A watch lives in a connection, whatever a dead or frozen client remembers.
         let is_connected =
             cluster.clients().any(|it| it.id == id && it.attached) && !self.session_left(id).1;
-        // A reader of settings has a persistent watch.
-        let readers = cluster
-            .recipes(id)
-            .into_iter()
-            .filter(|it| it.kind == RecipeKind::Reader);
+        // A reader of settings has a persistent watch, and so has a consumer that waits.
+        let readers = cluster.recipes(id).into_iter().filter(|it| {
+            matches!(
+                (it.kind, it.status),
+                (RecipeKind::Reader, _) | (RecipeKind::Consumer, RecipeStatus::Waiting)
+            )
+        });
         let watches = cluster
             .watches(id)
             .map(|it| it.0)
@@ -88,7 +94,7 @@ impl Model {
         for path in watches.filter(|_| is_connected).take(THREADS) {
             let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
             let rings = incoming.any(
-                |it| matches!(&it.cargo, PacketBody::Watch { event, .. } if event.path == path),
+                |it| matches!(&it.cargo, PacketBody::Watch { event, .. } if event.path == path || queue_of_new_entry(event) == Some(path)),
             );
             ties.push((if rings { Tie::Rings } else { Tie::Watches }, path));
         }

@@ -5,6 +5,7 @@ use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::service::tree::{Tree, Znode};
 
 use super::effects::most_applied;
+use crate::layout::tree::is_drawn;
 use crate::state::{LessonProgress, Model, Phase};
 
 /// How many znodes are compared. The stage has room for far fewer.
@@ -60,6 +61,7 @@ impl Model {
         before
             .iter()
             .take(COMPARED)
+            .filter(|it| is_drawn(it.path()))
             .filter(is_deleted)
             .filter(is_shown)
             .collect()

@@ -352,9 +352,10 @@ impl<'a> Truth<'a> {
                 Tie::Watches | Tie::Rings => {
                     client(thread.client).is_some()
                         && (sim.watches(thread.client).any(|it| it.0 == thread.path)
-                            || sim
-                                .standings(thread.client)
-                                .any(|it| (it.0, it.1) == (RecipeKind::Reader, &thread.path)))
+                            || sim.standings(thread.client).any(|it| {
+                                matches!(it.0, RecipeKind::Reader | RecipeKind::Consumer)
+                                    && it.1 == thread.path
+                            }))
                 }
                 // The simulator keeps no notifications. The lessons' statements cover them.
                 Tie::Notified => continue,

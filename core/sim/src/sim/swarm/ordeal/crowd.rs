@@ -5,17 +5,20 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
+use otterkeeper_node::internal::Verdict as JobVerdict;
+
 use super::{Flow, OURS, Ordeal, Over, SET_UP, TIMEOUT};
 use crate::base::time::Span;
-use crate::config::Flaw;
 use crate::recipe::RecipeCommand;
 use crate::sim::verify::oracle::Verdict;
-use crate::sim::workload::crowd::{Crowd, JOBS, RESULTS};
+use crate::sim::workload::crowd::{Crowd, JOBS, RESULTS, Shape};
 use crate::sim::{ClientId, Property, Sim, SimAction};
 
 const CROWD: ClientId = OURS[0];
 const EMPLOYER: ClientId = OURS[1];
 const ROUNDS: u64 = 5;
+/// Dispatchers, and also producers: more than a session keeps replies.
+const MANY: usize = 40;
 
 impl Ordeal<'_> {
     pub(super) fn disturb_crowd(&mut self) -> Flow {
@@ -29,14 +32,22 @@ impl Ordeal<'_> {
                 repeat: true,
             });
         }
-        let crowd = Crowd::new(!Flaw::WritesOutrunReplies.is(self.sim.flaw));
+        let crowd = Crowd::new(
+            &Shape {
+                id: 0,
+                dispatchers: MANY,
+                workers: 1,
+                producers: &[RESULTS; MANY],
+            },
+            self.sim.flaw,
+        );
         self.sim.clients.get_mut(&CROWD).ok_or(Over)?.crowd = Some(Box::new(crowd));
         self.direct(Crowd::start);
         self.pass(Span::from_ms(2_000))?;
 
         for round in 0..ROUNDS {
             if round > 0 && self.rng.chance(300) {
-                self.direct(Crowd::put_results);
+                self.direct(|it| it.put(1));
             }
             let wish = RecipeCommand::Put {
                 path: JOBS.into(),
@@ -47,7 +58,7 @@ impl Ordeal<'_> {
             self.sim.intervene(&SimAction::Recipe { client, wish });
             self.break_connection()?;
             self.pass(Span::from_ms(1_000))?;
-            self.direct(Crowd::let_go);
+            self.direct(finish);
             self.pass(Span::from_ms(300))?;
         }
 
@@ -57,7 +68,7 @@ impl Ordeal<'_> {
                 let text = "a crowd of recipes leaves jobs or puts unfinished".into();
                 return self.fail(Property::MajorityCommits, text);
             }
-            self.direct(Crowd::let_go);
+            self.direct(finish);
             self.pass(Span::from_ms(300))?;
         }
         self.check_results()
@@ -92,7 +103,7 @@ impl Ordeal<'_> {
 
     /// Each value is stored at most once, and none is missing that was reported as stored.
     fn check_results(&mut self) -> Flow {
-        let stored = crowd(self.sim).ok_or(Over)?.stored;
+        let stored = crowd(self.sim).ok_or(Over)?.stored.len();
         let Some(values) = entries(self.sim, RESULTS) else {
             return Ok(());
         };
@@ -108,12 +119,18 @@ impl Ordeal<'_> {
     }
 }
 
+/// Finishes the jobs that are held, and restarts whatever has failed.
+fn finish(crowd: &mut Crowd) -> Verdict {
+    crowd.let_go(|| JobVerdict::Finish)?;
+    crowd.start()
+}
+
 fn crowd(sim: &Sim) -> Option<&Crowd> {
     sim.clients.get(&CROWD)?.crowd.as_deref()
 }
 
 fn is_done(sim: &Sim) -> bool {
-    let is_idle = |it: &Crowd| it.jobs_done > 0 && it.stored + it.failed == it.put;
+    let is_idle = |it: &Crowd| it.jobs_done > 0 && !it.is_putting();
     let has_applied_all = sim
         .leader_view()
         .is_some_and(|it| it.applied() == sim.committed());

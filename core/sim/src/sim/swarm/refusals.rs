@@ -1,0 +1,477 @@
+//! All recipes on a cluster that keeps refusing them: it has a rate limit, a quota or a full tree,
+//! and an operator deletes claims, entries and the whole queue while workers are offline.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use otterkeeper_node::internal::{Verdict as JobVerdict, is_receipt};
+
+use super::{Failure, Flow, Over, first_violation};
+use crate::base::id::NodeId;
+use crate::base::rng::Rng;
+use crate::base::time::Span;
+use crate::config::Flaw;
+use crate::node::NodeInput;
+use crate::recipe::lock::Kind;
+use crate::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
+use crate::request::{CreateMode, Error, Op, Request};
+use crate::sim::verify::oracle::Verdict;
+use crate::sim::workload::crowd::{Crowd, JOBS, RESULTS, Shape};
+use crate::sim::{CallEnd, ClientId, Property, Sim, SimAction, SimSettings};
+
+const APPLICATIONS: [ClientId; 2] = [ClientId(1), ClientId(2)];
+const OPERATOR: ClientId = ClientId(3);
+const ROUNDS: u64 = 6;
+const TICK: Span = Span::from_ms(100);
+/// The time for anything that must happen, even at the lowest rate limit.
+const PATIENCE: Span = Span::from_ms(120_000);
+/// The limit of a full tree. Its reserve has room for four ephemeral znodes.
+const TREE_BYTES: usize = 64 << 10;
+
+struct Run {
+    sim: Sim,
+    rng: Rng,
+    /// The values of the entries that the operator may have deleted.
+    deleted: BTreeSet<Bytes>,
+    /// A request whose recipe was told that it was throttled.
+    throttled: Option<Request>,
+}
+
+/// Runs a new cluster, and adds its limits to `plan`.
+pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Failure> {
+    let mut rng = Rng::stream(seed, 99);
+    let mut settings = SimSettings::as_shipped(3);
+    (settings.log, settings.planted) = (false, flaw);
+    *plan += ", then recipes with an operator";
+    if rng.chance(600) {
+        settings.node.requests_per_second = rng.between(15, 80) as u32;
+        *plan += " and a rate limit";
+    }
+    let quota = [None, None, Some("/jobs/entries"), Some(JOBS)][rng.below(4) as usize];
+    if let Some(path) = quota {
+        *plan += &format!(" and a quota on {path}");
+    }
+    let fills_tree = rng.chance(300);
+    if fills_tree {
+        *plan += " and a full tree";
+    }
+    let mut run = Run {
+        sim: Sim::launch(settings, seed),
+        rng,
+        deleted: BTreeSet::new(),
+        throttled: None,
+    };
+    let (Ok(()) | Err(Over)) = run.play(quota, fills_tree);
+    first_violation(&run.sim)
+}
+
+impl Run {
+    fn play(&mut self, quota: Option<&str>, fills_tree: bool) -> Flow {
+        self.open_clients()?;
+        if let Some(path) = quota {
+            self.set_quota(path)?;
+        }
+        if fills_tree {
+            self.insist(create("/ballast", vec![0; TREE_BYTES].into()))?;
+        }
+        for _ in 0..ROUNDS {
+            let is_full = fills_tree && self.rng.chance(500);
+            self.limit_tree(is_full);
+            self.round()?;
+        }
+        self.limit_tree(false);
+        let claims_fit = quota != Some(JOBS);
+        self.drain(claims_fit)?;
+        self.end_recipes()?;
+        self.check_entries()?;
+        self.check_errors(claims_fit && !fills_tree)
+    }
+
+    fn open_clients(&mut self) -> Flow {
+        for client in APPLICATIONS.into_iter().chain([OPERATOR]) {
+            let servers = self.sim.all_from(NodeId(self.rng.between(1, 3)));
+            self.sim.intervene(&SimAction::OpenClientWith {
+                client,
+                servers,
+                timeout_ms: 6_000,
+                read_only: false,
+                repeat: true,
+            });
+        }
+        for client in APPLICATIONS {
+            let shape = Shape {
+                id: client.0 as u8,
+                dispatchers: 1,
+                workers: self.rng.between(1, 6),
+                producers: &[JOBS, RESULTS],
+            };
+            let crowd = Crowd::new(&shape, self.sim.flaw);
+            self.sim.clients.get_mut(&client).ok_or(Over)?.crowd = Some(Box::new(crowd));
+        }
+        self.demand("the clients connect", |sim| {
+            sim.clients().all(|it| it.attached)
+        })
+    }
+
+    fn set_quota(&mut self, subtree: &str) -> Flow {
+        let mut path = String::from("/zookeeper/quota");
+        for name in subtree.split('/').skip(1) {
+            path = format!("{path}/{name}");
+            self.insist(create(&path, Bytes::new()))?;
+        }
+        let limits = format!(
+            "count=-1,bytes=-1=;countHardLimit={}",
+            self.rng.between(6, 16)
+        );
+        self.insist(create(&format!("{path}/zookeeper_limits"), limits.into()))?;
+        self.insist(create(&format!("{path}/zookeeper_stats"), Bytes::new()))
+    }
+
+    fn limit_tree(&mut self, is_full: bool) {
+        let tree_bytes = if is_full { TREE_BYTES as u64 } else { u64::MAX };
+        for id in self.sim.nodes() {
+            let log_bytes = u64::MAX;
+            self.sim.notify(
+                id,
+                NodeInput::MemoryBudget {
+                    tree_bytes,
+                    log_bytes,
+                },
+            );
+        }
+    }
+
+    /// One application ends its jobs without knowing what the operator and the other one have done.
+    fn round(&mut self) -> Flow {
+        for client in APPLICATIONS {
+            self.direct(client, Crowd::start);
+            self.put(client);
+            self.command(client, other_recipes());
+        }
+        self.pause(1_500)?;
+
+        let mut clients = APPLICATIONS;
+        clients.rotate_left(self.rng.below(2) as usize);
+        let [absent, present] = clients;
+        let is_cut = self.rng.chance(700);
+        if is_cut {
+            self.sim.intervene(&SimAction::CutClient(absent));
+        }
+        self.let_go(absent);
+        self.operate();
+        self.pause(500)?;
+        self.put(present);
+        // Some cuts outlast the session.
+        let most_ms = if self.rng.chance(100) { 12_000 } else { 2_000 };
+        self.pause(most_ms)?;
+        if is_cut {
+            self.sim.intervene(&SimAction::HealClient(absent));
+        }
+        self.pause(2_500)?;
+
+        if let Some(leader) = self.sim.leader().filter(|_| self.rng.chance(150)) {
+            self.sim.intervene(&SimAction::Kill(leader));
+            self.sim.intervene(&SimAction::Restart(leader));
+        }
+        for client in APPLICATIONS {
+            self.let_go(client);
+            self.command(client, releases());
+        }
+        self.pause(500)
+    }
+
+    fn put(&mut self, client: ClientId) {
+        let count = self.rng.between(1, 4);
+        self.direct(client, |it| it.put(count));
+    }
+
+    fn let_go(&mut self, client: ClientId) {
+        let mut rng = Rng::new(self.rng.next_u64());
+        let draw = move || match rng.below(10) {
+            0 => JobVerdict::SetAside,
+            1..4 => JobVerdict::GiveBack,
+            _ => JobVerdict::Finish,
+        };
+        self.direct(client, |it| it.let_go(draw));
+    }
+
+    /// Deletes a claim, an entry or the whole queue, as the leader has it.
+    fn operate(&mut self) {
+        // Otherwise, a name might stand for another entry by the time it is deleted.
+        if !is_idle(&self.sim, OPERATOR) || !is_current(&self.sim) {
+            return;
+        }
+        let mut znodes = match self.rng.below(4) {
+            0 => znodes(&self.sim, "/jobs/taken/"),
+            1 => znodes(&self.sim, "/jobs/entries/"),
+            _ => znodes(&self.sim, JOBS),
+        };
+        if znodes.first().is_some_and(|(path, _)| path != JOBS) {
+            // A receipt is deleted only now and then, so that most hits are claims.
+            let spares_receipts = self.rng.chance(800);
+            znodes.retain(|(path, _)| !(spares_receipts && is_receipt(path)));
+            let index = self.rng.below(znodes.len().max(1) as u64) as usize;
+            znodes = znodes.get(index).cloned().into_iter().collect();
+        }
+        let ops = znodes.iter().rev().map(|(path, _)| Op::delete(path, -1));
+        let (client, request) = (OPERATOR, Request::Multi(ops.collect()));
+        self.sim.intervene(&SimAction::Client { client, request });
+        self.deleted
+            .extend(znodes.into_iter().map(|(_, value)| value));
+    }
+
+    /// Unless a quota leaves no room for claims, the workers must empty the queue.
+    fn drain(&mut self, claims_fit: bool) -> Flow {
+        let until = self.sim.now() + PATIENCE;
+        while crowds(&self.sim).any(Crowd::is_putting)
+            || claims_fit
+                && !(is_current(&self.sim) && znodes(&self.sim, "/jobs/entries/").is_empty())
+        {
+            if self.sim.now() > until {
+                // A claim that its worker has left behind is the likely cause, and the better report.
+                self.end_recipes()?;
+                return self.fail(Property::MajorityCommits, "the queue is not drained".into());
+            }
+            for client in APPLICATIONS {
+                self.direct(client, Crowd::start);
+                self.direct(client, |it| it.let_go(|| JobVerdict::Finish));
+            }
+            self.pass(TICK.times(5))?;
+        }
+        Ok(())
+    }
+
+    /// Once all recipes have ended, none may own a znode, although their sessions live.
+    fn end_recipes(&mut self) -> Flow {
+        for client in APPLICATIONS {
+            self.direct(client, Crowd::end);
+            self.command(client, releases());
+        }
+        let has_ended = |(kind, _, status): (RecipeKind, &str, RecipeStatus)| {
+            let only_watches = matches!(
+                kind,
+                RecipeKind::Roll | RecipeKind::Reader | RecipeKind::Directory
+            );
+            status == RecipeStatus::Idle || only_watches
+        };
+        self.demand("all recipes end", |sim| {
+            let mut clients = APPLICATIONS.into_iter();
+            crowds(sim).all(Crowd::has_ended)
+                && clients.all(|it| is_idle(sim, it) && sim.standings(it).all(has_ended))
+                && is_current(sim)
+        })?;
+        let machine = self.sim.leader_view().ok_or(Over)?.machine();
+        let sessions = self.sim.clients().map(|it| it.session);
+        let Some(path) = sessions.flat_map(|it| machine.tree().ephemerals(it)).min() else {
+            return Ok(());
+        };
+        let text = format!("{path} belongs to a recipe that has ended");
+        self.fail(Property::Ephemerals, text)
+    }
+
+    /// No job is gone but by its own verdict or by the operator, and each producer kept its order.
+    fn check_entries(&mut self) -> Flow {
+        let values = |prefix| {
+            znodes(&self.sim, prefix)
+                .into_iter()
+                .map(|(_, value)| value)
+        };
+        let results: Vec<Bytes> = values("/results/entries/").collect();
+        let mut accounted_for = self.deleted.clone();
+        accounted_for.extend(values("/jobs/entries/").chain(results.clone()));
+        accounted_for.extend(crowds(&self.sim).flat_map(|it| it.settled.clone()));
+        let missing = crowds(&self.sim)
+            .flat_map(|it| &it.stored)
+            .find(|(_, value)| !accounted_for.contains(value));
+        if let Some((queue, value)) = missing {
+            let text = format!("{value:?} has vanished from {queue}, and nobody has finished it");
+            return self.fail(Property::NoLostWrite, text);
+        }
+        // A value starts with the ID of its crowd.
+        let mut by_crowd = results;
+        by_crowd.sort_by_key(|value| value.first().copied());
+        if by_crowd.is_sorted_by(|one, next| one < next) {
+            return Ok(());
+        }
+        let text = format!("a producer's values are repeated or out of order: {by_crowd:?}");
+        self.fail(Property::ExactlyOnce, text)
+    }
+
+    fn check_errors(&mut self, has_room: bool) -> Flow {
+        let is_wrong = |error: &Error| has_room || *error != Error::QuotaExceeded;
+        let error = crowds(&self.sim)
+            .flat_map(|it| it.errors.clone())
+            .find(is_wrong);
+        let text = match (&self.throttled, error) {
+            (Some(request), _) => format!("a recipe was left with the throttled {request:?}"),
+            (None, Some(error)) => format!("a worker has failed with {}", error.name()),
+            (None, None) => return Ok(()),
+        };
+        self.fail(Property::Answers, text)
+    }
+
+    fn direct(&mut self, client: ClientId, act: impl FnOnce(&mut Crowd) -> Verdict) {
+        self.sim
+            .with_client(client, |client, context| client.direct_crowd(context, act));
+    }
+
+    fn command(&mut self, client: ClientId, commands: Vec<RecipeCommand>) {
+        for wish in commands {
+            self.sim.intervene(&SimAction::Recipe { client, wish });
+        }
+    }
+
+    /// Has the operator create a znode, however often that is throttled.
+    fn insist(&mut self, op: Op) -> Flow {
+        let until = self.sim.now() + PATIENCE;
+        while znodes(&self.sim, op.path()).is_empty() {
+            if self.sim.now() > until {
+                return self.fail(
+                    Property::MajorityCommits,
+                    format!("{} is not created", op.path()),
+                );
+            }
+            let (client, request) = (OPERATOR, Request::Write(op.clone()));
+            self.sim.intervene(&SimAction::Client { client, request });
+            self.demand("the operator gets a reply", |sim| is_idle(sim, client))?;
+        }
+        Ok(())
+    }
+
+    fn pause(&mut self, most_ms: u64) -> Flow {
+        let span = Span::from_ms(self.rng.between(most_ms / 10, most_ms));
+        self.pass(span)
+    }
+
+    fn pass(&mut self, span: Span) -> Flow {
+        self.sim.run_until(self.sim.now() + span, u64::MAX);
+        let is_throttled = |end: &CallEnd| matches!(end, CallEnd::Returned { reply, .. } if reply.result == Err(Error::ThrottledOp));
+        let mut calls = APPLICATIONS.into_iter().flat_map(|it| self.sim.history(it));
+        if let Some(call) = calls.find(|it| it.end.as_ref().is_some_and(is_throttled)) {
+            self.throttled = Some(call.request.clone());
+        }
+        if self.sim.has_failed() {
+            Err(Over)
+        } else {
+            Ok(())
+        }
+    }
+
+    fn demand(&mut self, what: &str, holds: impl Fn(&Sim) -> bool) -> Flow {
+        let until = self.sim.now() + PATIENCE;
+        while !holds(&self.sim) {
+            if self.sim.now() > until {
+                let text = format!("not within {} ms: {what}", PATIENCE.as_ms());
+                return self.fail(Property::MajorityCommits, text);
+            }
+            self.pass(TICK)?;
+        }
+        Ok(())
+    }
+
+    fn fail(&mut self, property: Property, text: String) -> Flow {
+        self.sim.breach(property, text);
+        Err(Over)
+    }
+}
+
+/// Starts the recipes that a crowd lacks.
+fn other_recipes() -> Vec<RecipeCommand> {
+    let path = String::from;
+    let values = vec![(path("limit"), Some(path("1")))];
+    vec![
+        RecipeCommand::Lock {
+            path: path("/shared"),
+            kind: Kind::Read,
+        },
+        RecipeCommand::Stand {
+            path: path("/election"),
+        },
+        RecipeCommand::Join {
+            path: path("/group"),
+        },
+        RecipeCommand::Call {
+            path: path("/group"),
+        },
+        RecipeCommand::Look {
+            path: path("/group"),
+        },
+        RecipeCommand::Enter {
+            path: path("/barrier"),
+            parties: 1,
+        },
+        RecipeCommand::Add {
+            path: path("/counter"),
+            number: 1,
+        },
+        RecipeCommand::Read {
+            path: path("/settings"),
+        },
+        RecipeCommand::Change {
+            path: path("/settings"),
+            version: None,
+            values,
+        },
+    ]
+}
+
+/// Gives up what those recipes hold or wait for.
+fn releases() -> Vec<RecipeCommand> {
+    let path = String::from;
+    vec![
+        RecipeCommand::Unlock {
+            path: path("/shared"),
+            kind: Kind::Read,
+        },
+        RecipeCommand::Withdraw {
+            path: path("/election"),
+        },
+        RecipeCommand::Leave {
+            path: path("/group"),
+        },
+        RecipeCommand::Exit {
+            path: path("/barrier"),
+        },
+    ]
+}
+
+fn crowds(sim: &Sim) -> impl Iterator<Item = &Crowd> {
+    sim.clients.values().filter_map(|it| it.crowd.as_deref())
+}
+
+fn is_idle(sim: &Sim, client: ClientId) -> bool {
+    sim.clients()
+        .any(|it| it.id == client && it.attached && it.pending == 0)
+}
+
+/// Whether the leader has applied all that is committed.
+fn is_current(sim: &Sim) -> bool {
+    sim.leader_view()
+        .is_some_and(|it| it.applied() == sim.committed())
+}
+
+/// The sorted paths with this prefix, and their data, according to the leader.
+fn znodes(sim: &Sim, prefix: &str) -> Vec<(String, Bytes)> {
+    let all = sim
+        .leader_view()
+        .into_iter()
+        .flat_map(|it| it.machine().stored());
+    let found = all.filter(|it| it.path.starts_with(prefix));
+    let mut found = Vec::from_iter(found.map(|it| {
+        (
+            String::from(it.path),
+            Bytes::copy_from_slice(it.data.unwrap_or_default()),
+        )
+    }));
+    found.sort_unstable();
+    found
+}
+
+fn create(path: &str, data: Bytes) -> Op {
+    Op::create(path, Some(data), CreateMode::Persistent)
+}
