@@ -252,7 +252,8 @@ fn a_lost_claim_stops_the_command_unless_it_only_warns() {
     assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
     let lose_claim = || {
         bench.begins();
-        let claim = format!("/queues/jobs/taken/{}", bench.list("/queues/jobs/taken")[0]);
+        let entry = &bench.list("/queues/jobs/entries")[0];
+        let claim = format!("/queues/jobs/taken/{entry}");
         assert_eq!(bench.run(&["delete", &claim]), Some(0));
     };
     for code in [0, 3] {

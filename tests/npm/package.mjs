@@ -149,7 +149,7 @@ staged(
     const { QUEUE, underPressure } = await import(join(app, "pressure.mjs"));
     const command = (...words) =>
       run(tool("BIN"), [...words, "--server", stage.addresses.http[0]]);
-    for (const [folder, count] of Object.entries({ entries: "11", taken: "5" })) {
+    for (const [folder, count] of Object.entries({ entries: "11", taken: "9" })) {
       await command("create", "--parents", `${QUEUE}/${folder}`);
       await command("quota", "set", `${QUEUE}/${folder}`, "--hard-count", count);
     }

@@ -150,7 +150,8 @@ fn a_refusal_ends_the_work_after_the_running_jobs() {
             Err(ClientError::Refused(Error::BadArguments, "/q".into()))
         );
 
-        fill(&client, &["slow", "fails"]).await;
+        client.enqueue("/q", "slow").await.unwrap();
+        let claim = format!("/q/taken/{}", client.enqueue("/q", "fails").await.unwrap());
         let closed = vec![Acl {
             perms: Acl::READ,
             ..Acl::open()
@@ -164,7 +165,8 @@ fn a_refusal_ends_the_work_after_the_running_jobs() {
                 return Err("it cannot be set aside");
             }
             has_failed.notified().await;
-            wait_for_children(&client, "/q/taken", 1).await;
+            let look = async || client.exists(&claim).await.unwrap();
+            wait_until_async("the other job goes back", look, Option::is_none).await;
             Ok(())
         };
         let options = WorkOptions::new("").concurrency(2);
@@ -195,7 +197,7 @@ fn work_fails_if_the_cluster_has_lost_its_data() {
 fn the_manuals_worker_survives_a_rate_limit_quotas_and_a_killed_leader() {
     const JOBS: usize = 60;
     let mut cluster = Cluster::start_secure(3, "requests-per-second = 40");
-    for (path, count) in [("/q/entries", 11), ("/q/taken", 5)] {
+    for (path, count) in [("/q/entries", 11), ("/q/taken", 9)] {
         cluster.command(0, &format!("create --parents {path}"));
         cluster.command(0, &format!("quota set {path} --hard-count {count}"));
     }
@@ -206,8 +208,12 @@ fn the_manuals_worker_survives_a_rate_limit_quotas_and_a_killed_leader() {
             connect(&cluster, LIMIT).await,
         );
         let (saved, was_full) = (RefCell::new(Vec::new()), Cell::new(false));
+        let has_killed = Cell::new(false);
         let save = async |job: Job| {
             wait_for("the queue is at its quota", || was_full.get()).await;
+            // However slow the machine is, the leader dies while jobs are running.
+            let may_end = || has_killed.get() || saved.borrow().len() < JOBS / 2;
+            wait_for("the leader is killed", may_end).await;
             saved.borrow_mut().push(job.name.clone());
             succeed(job).await
         };
@@ -234,6 +240,7 @@ fn the_manuals_worker_survives_a_rate_limit_quotas_and_a_killed_leader() {
                 wait_until_async("a refusal", flood, |it| it.contains(&throttled)).await;
                 if done == JOBS / 3 {
                     cluster.kill(leader);
+                    has_killed.set(true);
                 }
             }
             wait_for("all jobs are done", || saved.borrow().len() >= JOBS).await;

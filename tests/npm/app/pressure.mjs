@@ -19,7 +19,7 @@ export async function underPressure({ addresses, dev }, startWorker) {
   };
   const [client, producer] = [await connect(options), await connect(options)];
   const [names, saved] = [[], []];
-  let wasFull = false;
+  let [wasFull, hasKilled] = [false, false];
   const signal = client.clock.timeout(120_000);
   const until = async (isMet) => {
     while (!(await isMet())) await client.clock.sleep(50, { signal });
@@ -30,7 +30,9 @@ export async function underPressure({ addresses, dev }, startWorker) {
       (error) => (assert.equal(error.code, code, error), true),
     );
 
-  const save = (text) => until(() => wasFull).then(() => saved.push(Number(text)));
+  // However slow the machine is, the queue fills up, and the leader dies while jobs are running.
+  const mayEnd = () => wasFull && (hasKilled || saved.length < JOBS / 2);
+  const save = (text) => until(mayEnd).then(() => saved.push(Number(text)));
   const produce = () =>
     until(async () => {
       const put = producer.enqueue(QUEUE, `${names.length}`).then((name) => names.push(name));
@@ -43,7 +45,7 @@ export async function underPressure({ addresses, dev }, startWorker) {
     for (const done of [JOBS / 6, JOBS / 3, JOBS / 2]) {
       await until(() => saved.length >= done);
       await until(async () => (await flood()).includes(true));
-      if (done === JOBS / 3) await dev("kill", "leader");
+      if (done === JOBS / 3) await dev("kill", "leader").then(() => (hasKilled = true));
     }
     await until(() => saved.length >= JOBS);
     assert.equal(await client.shutdown({ signal }), true);
