@@ -60,24 +60,28 @@ pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Fa
     if fills_tree {
         *plan += " and a full tree";
     }
-    let mut run = Run {
-        sim: Sim::launch(settings, seed),
-        rng,
-        deleted: BTreeSet::new(),
-        throttled: None,
-    };
+    let mut run = Run::new(Sim::launch(settings, seed), rng);
     let (Ok(()) | Err(Over)) = run.play(quota, fills_tree);
     first_violation(&run.sim)
 }
 
 impl Run {
+    const fn new(sim: Sim, rng: Rng) -> Self {
+        Self {
+            sim,
+            rng,
+            deleted: BTreeSet::new(),
+            throttled: None,
+        }
+    }
+
     fn play(&mut self, quota: Option<&str>, fills_tree: bool) -> Flow {
         self.open_clients()?;
         if let Some(path) = quota {
             self.set_quota(path)?;
         }
         if fills_tree {
-            self.insist(create("/ballast", vec![0; TREE_BYTES].into()))?;
+            self.add_ballast()?;
         }
         for _ in 0..ROUNDS {
             let is_full = fills_tree && self.rng.chance(500);
@@ -112,6 +116,10 @@ impl Run {
             };
             let crowd = Crowd::new(&shape, self.sim.flaw);
             self.sim.clients.get_mut(&client).ok_or(Over)?.crowd = Some(Box::new(crowd));
+            // The rate limit is per identity, and a simulated client has no IP address.
+            let (scheme, proof) = ("digest".into(), format!("{}:secret", client.0).into());
+            let request = Request::Auth { scheme, proof };
+            self.sim.intervene(&SimAction::Client { client, request });
         }
         self.demand("the clients connect", |sim| {
             sim.clients().all(|it| it.attached)
@@ -130,6 +138,10 @@ impl Run {
         );
         self.insist(create(&format!("{path}/zookeeper_limits"), limits.into()))?;
         self.insist(create(&format!("{path}/zookeeper_stats"), Bytes::new()))
+    }
+
+    fn add_ballast(&mut self) -> Flow {
+        self.insist(create("/ballast", vec![0; TREE_BYTES].into()))
     }
 
     fn limit_tree(&mut self, is_full: bool) {
@@ -326,7 +338,7 @@ impl Run {
         }
     }
 
-    /// Has the operator create a znode, however often that is throttled.
+    /// Has the operator create a znode, and tries until it exists.
     fn insist(&mut self, op: Op) -> Flow {
         let until = self.sim.now() + PATIENCE;
         while znodes(&self.sim, op.path()).is_empty() {
@@ -474,4 +486,28 @@ fn znodes(sim: &Sim, prefix: &str) -> Vec<(String, Bytes)> {
 
 fn create(path: &str, data: Bytes) -> Op {
     Op::create(path, Some(data), CreateMode::Persistent)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether all values of both producers are stored after this preparation.
+    fn stores_all(prepare: fn(&mut Run) -> Flow) -> bool {
+        let mut run = Run::new(Sim::launch(SimSettings::as_shipped(3), 1), Rng::new(1));
+        assert!(run.open_clients().and_then(|()| prepare(&mut run)).is_ok());
+        run.direct(APPLICATIONS[0], |it| it.put(20));
+        let have_ended = |sim: &Sim| !crowds(sim).any(Crowd::is_putting);
+        assert!(run.demand("the puts end", have_ended).is_ok());
+        crowds(&run.sim).map(|it| it.stored.len()).sum::<usize>() == 40
+    }
+
+    #[test]
+    fn the_quota_and_the_full_tree_refuse_entries() {
+        assert!(stores_all(Run::add_ballast));
+        assert!(!stores_all(|run| run.set_quota("/jobs/entries")));
+        assert!(!stores_all(|run| run
+            .add_ballast()
+            .map(|()| run.limit_tree(true))));
+    }
 }

@@ -1,17 +1,15 @@
 //! An ordeal must not blame a cluster for a refusal that its limits allow.
 
 use super::*;
-use crate::request::Error;
-use crate::sim::CallEnd;
+use crate::config::Flaw;
 use crate::sim::swarm::recover;
 
 #[test]
 fn a_throttled_lock_request_is_repeated() {
-    let mut throttled = 0;
-    for seed in 1..=6 {
+    let failure = |seed, planted| {
         // Two clients open at each member at once, and only one write may be pending there.
         let mut settings = SimSettings::as_shipped(3);
-        settings.node.pending_bytes = 100;
+        (settings.node.pending_bytes, settings.planted) = (100, planted);
         let mut sim = Sim::launch(settings, seed);
         assert_eq!(recover(&mut sim), None);
         let mut ordeal = Ordeal {
@@ -23,13 +21,10 @@ fn a_throttled_lock_request_is_repeated() {
             learners: Vec::new(),
             is_stranded: false,
         };
-        let opened = ordeal.open_clients(NodeId(1), NodeId(2));
-        assert!(opened.is_ok(), "{:?}", first_violation(&sim));
-        let is_throttled = |end: &CallEnd| matches!(end, CallEnd::Returned { reply, .. } if reply.result == Err(Error::ThrottledOp));
-        throttled += sim
-            .history(OURS[0])
-            .filter(|call| call.end.as_ref().is_some_and(is_throttled))
-            .count();
-    }
-    assert_ne!(throttled, 0);
+        let (Ok(()) | Err(Over)) = ordeal.open_clients(NodeId(1), NodeId(2));
+        first_violation(&sim)
+    };
+    assert_eq!((1..=6).find_map(|seed| failure(seed, None)), None);
+    let flaw = Some(Flaw::ThrottlingEndsRecipe);
+    assert!((1..=20).any(|seed| failure(seed, flaw).is_some()));
 }
