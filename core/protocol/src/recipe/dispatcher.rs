@@ -28,7 +28,7 @@ pub use self::names::is_receipt;
 use self::names::{receipt, split};
 use self::workers::{Need, Worker, Workers};
 use super::ensure::Ensure;
-use super::requests::join;
+use super::requests::{delete, join};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Span;
@@ -106,8 +106,8 @@ pub struct Dispatcher {
     is_watching: bool,
     listing: Option<Listing>,
     workers: Workers,
-    /// Transactions that delete what no worker has any more, the next one last.
-    leftovers: Vec<Vec<Op>>,
+    /// The paths of receipts that may have outlived their claims. The last one is deleted next.
+    leftovers: Vec<String>,
     /// Whether a claim has found no room, so that each further one waits for another to end.
     lacks_room: bool,
     /// How many claims have ended whose room has not been asked for.
@@ -240,7 +240,8 @@ impl Dispatcher {
         let (mut ops, mut owners) = (Vec::new(), Vec::new());
         for id in self.workers.needing(Need::Release, limit) {
             let worker = self.workers.get(id)?;
-            let (name, verdict) = worker.entry.as_ref().zip(worker.verdict)?;
+            let name = worker.entry.as_ref()?;
+            let verdict = worker.verdict.unwrap_or(Verdict::GiveBack);
             let mut add = |op: Op| {
                 owners.push((id, op.path().into()));
                 ops.push(op);
@@ -271,16 +272,13 @@ impl Dispatcher {
     }
 
     fn discard_leftover(&self) -> Option<(Request, Step)> {
-        Some((
-            Request::Multi(self.leftovers.last()?.clone()),
-            Step::Discarding,
-        ))
+        Some((delete(self.leftovers.last()?.clone()), Step::Discarding))
     }
 
     /// Parts a worker from its entry. A receipt that may have outlived the claim is deleted.
     fn unassign(&mut self, id: u64) {
         if let Some(path) = self.workers.get(id).and_then(|it| self.receipt_of(it)) {
-            self.leftovers.insert(0, [Op::delete(path, -1)].into());
+            self.leftovers.insert(0, path);
         }
         self.workers.assign(id, None);
     }
@@ -292,10 +290,11 @@ impl Dispatcher {
         }
     }
 
-    /// Ends a worker whose receipt is known to be gone.
-    fn end_without_receipt(&mut self, id: u64, event: JobEvent, out: &mut Events) {
-        self.workers.assign(id, None);
-        self.end(id, event, out);
+    /// Notes that a worker's receipt is gone, or was never created.
+    fn forget_receipt(&mut self, id: u64) {
+        if let Some(worker) = self.workers.get_mut(id) {
+            worker.has_receipt = false;
+        }
     }
 
     fn doubt(&mut self, id: u64) {
@@ -388,7 +387,8 @@ impl Steps for Dispatcher {
         // A claim in flight may reach the next session, so it is verified instead of dropped.
         self.start_over();
         for id in self.workers.select(|it| it.job.is_some()) {
-            self.end_without_receipt(id, JobEvent::Lost, out);
+            self.forget_receipt(id);
+            self.end(id, JobEvent::Lost, out);
         }
     }
 

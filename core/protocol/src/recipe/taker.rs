@@ -1,5 +1,6 @@
 //! A dispatcher with one worker, which is how a [`RecipeSet`](super::RecipeSet) takes from a queue.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 
 use super::dispatcher::{Dispatcher, JobEvent, Verdict};
@@ -12,7 +13,7 @@ type Events = Out<ConsumerEvent>;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Taker {
-    dispatcher: Dispatcher,
+    dispatcher: Box<Dispatcher>,
     name: String,
     /// The ID of the current or the last worker.
     worker: u64,
@@ -31,7 +32,7 @@ enum State {
 impl Taker {
     pub(super) fn new(path: &str, unique: u128, name: &str) -> Self {
         Self {
-            dispatcher: Dispatcher::new(path, unique),
+            dispatcher: Box::new(Dispatcher::new(path, unique)),
             name: name.into(),
             worker: 0,
             state: State::Idle,

@@ -59,7 +59,7 @@ impl Dispatcher {
         for (id, name) in ids.iter().zip(names) {
             self.workers.assign(*id, Some(name));
             let worker = self.workers.get_mut(*id)?;
-            (worker.is_verified, worker.is_in_doubt) = (false, true);
+            (worker.is_verified, worker.is_in_doubt, worker.is_orphaned) = (false, true, false);
             worker.has_receipt = !self.omits_receipts;
             let create =
                 |name, data| Op::create(join(&self.taken, name), data, CreateMode::Ephemeral);

@@ -12,7 +12,7 @@ use super::{Dispatcher, Events, JobEvent, Step, Verdict};
 use crate::client::Outcome;
 use crate::recipe::ensure::{Ensure, Ensured};
 use crate::recipe::requests::{Answer, answer, first_failure, join};
-use crate::request::{Error, Op, Response};
+use crate::request::{Error, Response};
 use crate::service::path;
 
 type Found = Result<Response, Error>;
@@ -156,14 +156,7 @@ impl Dispatcher {
                 out.tell((id, JobEvent::Taken { name, value, token }));
             }
             Err(error) if !is_gone => self.fail(&[id], *error, join(&self.entries, &name), out),
-            // Someone has just deleted the entry. The worker waits for another one.
-            _ => {
-                let receipt = self.workers.get(id).and_then(|it| self.receipt_of(it));
-                let paths = receipt.into_iter().chain([join(&self.taken, &name)]);
-                self.leftovers
-                    .insert(0, paths.map(|it| Op::delete(it, -1)).collect());
-                self.unassign(id);
-            }
+            _ => worker.is_orphaned = true,
         }
     }
 
@@ -173,26 +166,27 @@ impl Dispatcher {
         match answer {
             Answer::Yes(Response::Multi(results)) => {
                 let Some((index, error)) = first_failure(results) else {
-                    return ids
-                        .iter()
-                        .for_each(|id| self.end_without_receipt(*id, JobEvent::Done, out));
+                    for id in ids {
+                        self.forget_receipt(id);
+                        self.unclaim(id, out);
+                    }
+                    return;
                 };
                 let Some((id, path)) = owners.get(index) else {
                     return;
                 };
                 let parent = path::parent(path);
-                match (error, self.workers.get_mut(*id)) {
-                    // The verification finds out whether the claim is gone too.
-                    (Error::NoNode, Some(worker)) if is_receipt(path::name(path)) => {
-                        (worker.has_receipt, worker.is_verified) = (false, false);
-                    }
-                    (Error::NoNode, _) if parent == self.taken => {
-                        self.end(*id, JobEvent::Lost, out)
-                    }
-                    (Error::NoNode, _) if parent == self.entries => {
-                        self.abandon(*id, JobEvent::Lost, out);
-                    }
-                    _ => self.create_or_fail(vec![*id], error, parent.into(), out),
+                if error != Error::NoNode || parent != self.taken && parent != self.entries {
+                    return self.create_or_fail(vec![*id], error, parent.into(), out);
+                }
+                // The verification finds out whether the claim is still there to be given back.
+                if is_receipt(path::name(path)) {
+                    self.forget_receipt(*id);
+                }
+                self.doubt(*id);
+                let verdict = self.workers.get(*id).and_then(|it| it.verdict);
+                if verdict.is_some_and(|it| it != Verdict::GiveBack) {
+                    self.abandon(*id, JobEvent::Lost, out);
                 }
             }
             Answer::No(error) => {

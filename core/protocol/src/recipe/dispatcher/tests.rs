@@ -128,13 +128,27 @@ fn a_new_entry_under_an_old_claim_is_not_the_workers_job() {
 }
 
 #[test]
-fn a_job_can_be_finished_after_its_receipt_alone_was_deleted() {
+fn a_worker_without_its_receipt_only_gives_up_its_claim() {
     let mut world = with_job();
     world.delete(is_receipt);
     world.release(A, 1, Verdict::Finish);
-    assert_eq!(world.events(A), [Done]);
-    assert_eq!(world.children("/q/entries"), NONE);
+    assert_eq!(world.events(A), [Lost]);
+    assert_eq!(world.children("/q/entries"), [entry(0)]);
     assert_eq!(world.children("/q/taken"), NONE);
+}
+
+#[test]
+fn a_worker_whose_entry_is_deleted_before_it_gets_it_waits_for_another() {
+    let mut world = World::new();
+    world.put(&entry(0), "job");
+    world.clients[A].dispatcher.take(1, "worker");
+    while world.children("/q/taken").is_empty() {
+        world.step(A);
+    }
+    world.delete(|path| path.starts_with("/q/entries"));
+    assert_eq!(world.children("/q/taken"), NONE);
+    world.put(&entry(1), "job");
+    assert_eq!(taken(&mut world, A), [entry(1)]);
 }
 
 #[test]

@@ -24,6 +24,8 @@ pub(super) struct Worker {
     /// The entry's value, once the worker has received it.
     pub(super) job: Option<Bytes>,
     pub(super) verdict: Option<Verdict>,
+    /// Whether its entry was deleted before it got it, so that it gives up the claim and waits on.
+    pub(super) is_orphaned: bool,
     /// Whether the outcome of its last write is unknown.
     pub(super) is_in_doubt: bool,
     /// What to report once the claim has been given back.
@@ -40,10 +42,10 @@ pub(super) enum Need {
 
 impl Worker {
     pub(super) const fn need(&self) -> Option<Need> {
-        match (&self.entry, self.is_verified, self.verdict) {
-            (None, ..) => Some(Need::Claim),
-            (_, false, _) => Some(Need::Verification),
-            (.., Some(_)) => Some(Need::Release),
+        match (&self.entry, self.is_verified) {
+            (None, _) => Some(Need::Claim),
+            (_, false) => Some(Need::Verification),
+            _ if self.verdict.is_some() || self.is_orphaned => Some(Need::Release),
             _ => None,
         }
     }

@@ -114,7 +114,7 @@ impl World {
         panic!("the dispatchers do not come to rest");
     }
 
-    fn step(&mut self, index: usize) -> bool {
+    pub(super) fn step(&mut self, index: usize) -> bool {
         let client = &mut self.clients[index];
         if client.is_offline {
             return false;
@@ -148,6 +148,7 @@ impl World {
         Ok(match request {
             Request::AddWatch { .. } => Response::Watching { complete: true },
             Request::Multi(ops) => self.write(session, ops),
+            Request::Write(op) => self.write(session, core::slice::from_ref(op)),
             Request::Read(read) => self.read(read)?,
             Request::MultiRead(reads) => {
                 Response::Multi(reads.iter().map(|it| self.read(it)).collect())
