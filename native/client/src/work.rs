@@ -69,11 +69,12 @@ impl Client {
     /// this future cancels them, and returns their entries to the queue.
     ///
     /// ```no_run
-    /// # use otterkeeper_client::{Client, ClientError, WorkOptions};
+    /// # use otterkeeper_client::{Client, ClientError, Job, WorkOptions};
     /// # async fn resize(job: &[u8], token: u64) -> std::io::Result<()> { Ok(()) }
     /// # async fn example(client: Client) -> Result<(), ClientError> {
+    /// let handler = async |job: Job| resize(&job.value, job.token).await;
     /// let options = WorkOptions::new("resizer").concurrency(10);
-    /// client.work("/queues/jobs", async |job| resize(&job.value, job.token).await, options).await?;
+    /// client.work("/queues/jobs", handler, options).await?;
     /// # Ok(())
     /// # }
     /// ```
