@@ -499,7 +499,10 @@ mod tests {
             lock.try_acquire(&mut out);
             let (zxid, result) = (Index(3), Err(Error::NoNode));
             let gone = Outcome::Answered(crate::request::Reply { zxid, result });
-            (0..2).for_each(|_| lock.answered(&gone, &mut out));
+            if matches!(lock.state, State::Looking(..)) {
+                lock.answered(&gone, &mut out);
+            }
+            lock.answered(&gone, &mut out);
             assert_eq!(out.requests, [delete("/l/own".into())]);
             assert_eq!(out.told, [LockEvent::Released]);
         }
