@@ -95,7 +95,7 @@ simulated("enqueues on a new queue keep their order", async (a) => {
   assert.deepEqual(names, [...new Set(names)].sort());
 });
 
-simulated("a write in flight ends before the client closes, or is unknown", async (a, b, cluster) => {
+simulated("a write in flight at a close succeeds or is unknown", async (a, b, cluster) => {
   const calls = (client) => [client.enqueue("/q", "job"), client.updateConfig("/c", { a: "1" })];
   await Promise.all([...calls(a), a.close()]);
   assert.equal((await entries(b)).length, 1);

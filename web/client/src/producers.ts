@@ -56,8 +56,11 @@ export class Producers {
       });
       // Values that nobody waits for are not carried into a later session.
       const signals = new Set(batch.map((put) => put.signal));
-      for (const signal of signals)
-        cleanups.push(onAbort(signal, () => signals.delete(signal) && signals.size === 0 && stop()));
+      const leave = (signal?: AbortSignal): void => {
+        signals.delete(signal);
+        if (signals.size === 0) stop();
+      };
+      for (const signal of signals) cleanups.push(onAbort(signal, () => leave(signal)));
     });
     for (const cleanup of cleanups) cleanup();
     for (const put of batch.slice(answered))

@@ -93,9 +93,12 @@ impl Model {
             .chain(readers.map(|it| it.path));
         for path in watches.filter(|_| is_connected).take(THREADS) {
             let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
-            let rings = incoming.any(
-                |it| matches!(&it.cargo, PacketBody::Watch { event, .. } if event.path == path || queue_of_new_entry(event) == Some(path)),
-            );
+            let rings = incoming.any(|it| match &it.cargo {
+                PacketBody::Watch { event, .. } => {
+                    event.path == path || queue_of_new_entry(event) == Some(path)
+                }
+                _ => false,
+            });
             ties.push((if rings { Tie::Rings } else { Tie::Watches }, path));
         }
         // A watch that has been renewed takes the same way.
