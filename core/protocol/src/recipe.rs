@@ -6,7 +6,8 @@
 //!
 //! A recipe has at most one request in flight, so the next `Event::Done` it receives belongs to that request. A driver
 //! that runs several recipes on one client must route each `Done` to the recipe that made the request, and broadcast
-//! all other events. [`RecipeSet`] does this.
+//! all other events. [`RecipeSet`] does this. A recipe fails if a request is throttled, so our own clients repeat such a
+//! request for it.
 //!
 //! The recipes avoid three common pitfalls:
 //!

@@ -164,7 +164,7 @@ impl Watches {
         self.persistent.keys().any(|key| covers(key, event))
     }
 
-    /// Whether a one-shot watch, or a persistent one that is not only for recipes, matches the event.
+    /// Whether a one-shot watch, or a persistent one of the application, matches the event.
     pub(super) fn is_for_application(&self, event: &WatchEvent) -> bool {
         let has_one_shot = |children| {
             let path = event.path.clone();

@@ -131,6 +131,7 @@ async fn serve(client: Client, path: String, mut inbox: UnboundedReceiver<Comman
     let mut refresh = interval(Duration::from_millis(Dispatcher::REFRESH.as_ms()));
     refresh.reset();
     loop {
+        let is_done = task.dispatcher.recipe().is_done();
         tokio::select! {
             _ = refresh.tick() => task.dispatcher.send(|dispatcher, _| dispatcher.refresh()),
             Some(command) = inbox.recv() => task.obey(command),
@@ -139,7 +140,7 @@ async fn serve(client: Client, path: String, mut inbox: UnboundedReceiver<Comman
                     return;
                 }
             }
-            () = sleep_until(task.last_used + task.linger), if task.dispatcher.recipe().is_done() => {
+            () = sleep_until(task.last_used + task.linger), if is_done => {
                 // New workers send their command under this lock, so none is missed.
                 let queues = &mut client.attachment().queues;
                 if inbox.is_empty() {

@@ -245,7 +245,7 @@ impl Run {
                 && !(is_current(&self.sim) && znodes(&self.sim, "/jobs/entries/").is_empty())
         {
             if self.sim.now() > until {
-                // A claim that its worker has left behind is the likely cause, and the better report.
+                // If a worker has left its claim behind, that is the better report.
                 self.end_recipes()?;
                 return self.fail(Property::MajorityCommits, "the queue is not drained".into());
             }
@@ -362,7 +362,10 @@ impl Run {
 
     fn pass(&mut self, span: Span) -> Flow {
         self.sim.run_until(self.sim.now() + span, u64::MAX);
-        let is_throttled = |end: &CallEnd| matches!(end, CallEnd::Returned { reply, .. } if reply.result == Err(Error::ThrottledOp));
+        let is_throttled = |end: &CallEnd| match end {
+            CallEnd::Returned { reply, .. } => reply.result == Err(Error::ThrottledOp),
+            _ => false,
+        };
         let mut calls = APPLICATIONS.into_iter().flat_map(|it| self.sim.history(it));
         if let Some(call) = calls.find(|it| it.end.as_ref().is_some_and(is_throttled)) {
             self.throttled = Some(call.request.clone());
