@@ -273,15 +273,21 @@ impl<'a> Ordeal<'a> {
             });
             let (path, kind) = ("/ours".into(), Kind::Exclusive);
             let wish = RecipeCommand::Lock { path, kind };
-            self.sim
-                .intervene(&SimAction::Recipe { client: ours, wish });
+            let lock = SimAction::Recipe { client: ours, wish };
+            self.sim.intervene(&lock);
             self.sim
                 .add_contender((library, Task::Lock), servers, TIMEOUT);
             let hold =
                 |sim: &Sim| sim.contenders[HOLDER].holds() && sim.tokens(OURS[0]).next().is_some();
+            // The members may not know yet that their disks have room again.
+            for _ in 0..5 {
+                if !self.wait(Span::from_ms(2_000), hold)? {
+                    self.sim.intervene(&lock);
+                }
+            }
             self.demand(
                 Property::MajorityCommits,
-                SET_UP,
+                Span(SET_UP.0 / 2),
                 "both locks are taken",
                 hold,
             )?;

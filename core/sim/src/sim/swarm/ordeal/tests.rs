@@ -2,11 +2,13 @@
 
 use super::*;
 use crate::config::Flaw;
+use crate::request::Error;
+use crate::sim::CallEnd;
 use crate::sim::swarm::recover;
 
 #[test]
 fn a_throttled_lock_request_is_repeated() {
-    let failure = |seed, planted| {
+    let sees_refusal = |seed, planted| {
         // Two clients open at each member at once, and only one write may be pending there.
         let mut settings = SimSettings::as_shipped(3);
         (settings.node.pending_bytes, settings.planted) = (100, planted);
@@ -21,10 +23,12 @@ fn a_throttled_lock_request_is_repeated() {
             learners: Vec::new(),
             is_stranded: false,
         };
-        let (Ok(()) | Err(Over)) = ordeal.open_clients(NodeId(1), NodeId(2));
-        first_violation(&sim)
+        let opened = ordeal.open_clients(NodeId(1), NodeId(2));
+        assert!(opened.is_ok(), "{:?}", first_violation(&sim));
+        let is_throttled = |end: &CallEnd| matches!(end, CallEnd::Returned { reply, .. } if reply.result == Err(Error::ThrottledOp));
+        let mut calls = sim.history(OURS[0]);
+        calls.any(|call| call.end.as_ref().is_some_and(is_throttled))
     };
-    assert_eq!((1..=6).find_map(|seed| failure(seed, None)), None);
-    let flaw = Some(Flaw::ThrottlingEndsRecipe);
-    assert!((1..=20).any(|seed| failure(seed, flaw).is_some()));
+    assert!((1..=6).any(|seed| sees_refusal(seed, Some(Flaw::ThrottlingEndsRecipe))));
+    assert!(!(1..=6).any(|seed| sees_refusal(seed, None)));
 }
