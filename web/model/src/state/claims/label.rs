@@ -9,6 +9,7 @@ use otterkeeper_sim::wire::{self, message::PeerMessage};
 use crate::clusters::WORKLOAD;
 use crate::command;
 use crate::layout::text::clipped;
+use crate::layout::tree::is_drawn;
 use crate::state::{Model, OTTER};
 
 const YES: &str = "\u{2713}";
@@ -41,7 +42,9 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
                 Err(_) => format!("{NO} {asked}"),
             }
         }
-        PacketBody::Watch { event, .. } => clipped(&model.notification_text(event), 22),
+        PacketBody::Watch { event, .. } if is_drawn(&event.path) => {
+            clipped(&model.notification_text(event), 22)
+        }
         _ => return None,
     };
     Some((text, None))
