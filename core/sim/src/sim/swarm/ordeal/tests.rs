@@ -29,6 +29,8 @@ fn a_throttled_lock_request_is_repeated() {
         let mut calls = sim.history(OURS[0]);
         calls.any(|call| call.end.as_ref().is_some_and(is_throttled))
     };
-    assert!((1..=6).any(|seed| sees_refusal(seed, Some(Flaw::ThrottlingEndsRecipe))));
+    if cfg!(feature = "planted") {
+        assert!((1..=6).any(|seed| sees_refusal(seed, Some(Flaw::ThrottlingEndsRecipe))));
+    }
     assert!(!(1..=6).any(|seed| sees_refusal(seed, None)));
 }
