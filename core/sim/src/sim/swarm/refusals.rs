@@ -456,7 +456,9 @@ fn releases() -> Vec<RecipeCommand> {
 }
 
 fn crowds(sim: &Sim) -> impl Iterator<Item = &Crowd> {
-    sim.clients.values().filter_map(|it| it.crowd.as_deref())
+    sim.clients
+        .values()
+        .filter_map(|it| Some(it.crowd.as_ref()?.get()))
 }
 
 fn is_idle(sim: &Sim, client: ClientId) -> bool {

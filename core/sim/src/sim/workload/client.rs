@@ -20,7 +20,7 @@ use self::application::Application;
 use self::interventions::Intent;
 use self::persistent::PersistentWatches;
 use self::watches::Watches;
-use super::crowd::Crowd;
+use super::crowd::{Crowd, HostedCrowd};
 use super::{Next, Worker};
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::rng::Rng;
@@ -130,7 +130,7 @@ pub(crate) struct Client {
     recipe_calls: Vec<u64>,
     flaw: Option<Flaw>,
     application: Application,
-    pub(crate) crowd: Option<Box<Crowd>>,
+    pub(crate) crowd: Option<Box<dyn HostedCrowd>>,
     /// What has arrived since the process was paused. `None` while the process runs.
     paused: Option<VecDeque<PacketBody>>,
     /// Whether the process was paused since it opened its connection.
@@ -474,23 +474,23 @@ impl Client {
         act: impl FnOnce(&mut Crowd) -> Verdict,
     ) -> Verdict {
         let mut inputs = VecDeque::new();
-        self.with_crowd(act, &mut inputs)?;
+        self.with_crowd(|crowd| act(crowd.get_mut()), &mut inputs)?;
         self.inputs(context, inputs)
     }
 
     fn with_crowd(
         &mut self,
-        act: impl FnOnce(&mut Crowd) -> Verdict,
+        act: impl FnOnce(&mut dyn HostedCrowd) -> Verdict,
         inputs: &mut VecDeque<Input>,
     ) -> Verdict {
         let Some(mut crowd) = self.crowd.take() else {
             return Ok(());
         };
-        let verdict = act(&mut crowd);
-        for (who, request) in crowd.requests.drain(..) {
+        let verdict = act(&mut *crowd);
+        crowd.send_requests(&mut |request| {
             inputs.push_back(self.new_recipe_call(request));
-            crowd.callers.insert(self.last_call, who);
-        }
+            self.last_call
+        });
         self.crowd = Some(crowd);
         verdict
     }

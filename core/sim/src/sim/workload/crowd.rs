@@ -2,11 +2,13 @@
 //! queue, contenders for one lock, and producers. The crowd checks that no two of them are given
 //! the same thing.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
+use core::panic::{RefUnwindSafe, UnwindSafe};
 
 use bytes::Bytes;
 use otterkeeper_node::internal::{self, Dispatcher, JobEvent, omit_receipts, put_all};
@@ -28,7 +30,7 @@ pub(crate) const RESULTS: &str = "/results";
 const CONTENDERS: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Who {
+enum Who {
     Dispatcher(usize),
     Contender(usize),
     Producer(usize),
@@ -59,8 +61,8 @@ pub(crate) struct Crowd {
     contenders: Vec<Lock>,
     suppliers: Vec<Supplier>,
     /// The requests that are yet to be sent, and the sender of each open call.
-    pub(super) requests: Vec<(Who, Request)>,
-    pub(super) callers: BTreeMap<u64, Who>,
+    requests: Vec<(Who, Request)>,
+    callers: BTreeMap<u64, Who>,
     /// The workers that have not started or have failed, each with its dispatcher.
     resting: Vec<(usize, u64)>,
     /// The value of each job that has no verdict yet.
@@ -161,7 +163,7 @@ impl Crowd {
         self.suppliers.iter().any(|it| !it.unanswered.is_empty())
     }
 
-    pub(super) fn handle(&mut self, event: &Event) -> Verdict {
+    fn route(&mut self, event: &Event) -> Verdict {
         if let Event::Done { id, .. } = event {
             let caller = self.callers.remove(id);
             return caller.map_or(Ok(()), |who| self.tell(who, event));
@@ -272,6 +274,46 @@ impl Crowd {
             Property::OneHolder,
             format!("two recipes of one session both got token {token}"),
         )
+    }
+}
+
+/// A client holds its crowd through this trait, so that the page, which makes none, links none.
+pub(crate) trait HostedCrowd: Send + Sync + UnwindSafe + RefUnwindSafe {
+    fn get(&self) -> &Crowd;
+    fn get_mut(&mut self) -> &mut Crowd;
+    fn handle(&mut self, event: &Event) -> Verdict;
+    /// Passes on the requests that are yet to be sent. `send` returns the ID of the call.
+    fn send_requests(&mut self, send: &mut dyn FnMut(Request) -> u64);
+    fn boxed_clone(&self) -> Box<dyn HostedCrowd>;
+}
+
+impl HostedCrowd for Crowd {
+    fn get(&self) -> &Crowd {
+        self
+    }
+
+    fn get_mut(&mut self) -> &mut Crowd {
+        self
+    }
+
+    fn handle(&mut self, event: &Event) -> Verdict {
+        self.route(event)
+    }
+
+    fn send_requests(&mut self, send: &mut dyn FnMut(Request) -> u64) {
+        for (who, request) in self.requests.drain(..) {
+            self.callers.insert(send(request), who);
+        }
+    }
+
+    fn boxed_clone(&self) -> Box<dyn HostedCrowd> {
+        Box::new(self.clone())
+    }
+}
+
+impl Clone for Box<dyn HostedCrowd> {
+    fn clone(&self) -> Self {
+        self.boxed_clone()
     }
 }
 

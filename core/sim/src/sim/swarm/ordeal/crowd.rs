@@ -126,7 +126,7 @@ fn finish(crowd: &mut Crowd) -> Verdict {
 }
 
 fn crowd(sim: &Sim) -> Option<&Crowd> {
-    sim.clients.get(&CROWD)?.crowd.as_deref()
+    Some(sim.clients.get(&CROWD)?.crowd.as_ref()?.get())
 }
 
 fn is_done(sim: &Sim) -> bool {
