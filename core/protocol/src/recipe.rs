@@ -6,7 +6,8 @@
 //!
 //! A recipe has at most one request in flight, so the next `Event::Done` it receives belongs to that request. A driver
 //! that runs several recipes on one client must route each `Done` to the recipe that made the request, and broadcast
-//! all other events. [`RecipeSet`] does this.
+//! all other events. [`RecipeSet`] does this. A recipe fails if a request is throttled, so our own clients repeat such a
+//! request for it.
 //!
 //! The recipes avoid three common pitfalls:
 //!
@@ -20,7 +21,7 @@ pub mod barrier;
 pub mod counter;
 pub(crate) mod dispatcher;
 pub mod election;
-mod ensure;
+pub(crate) mod ensure;
 pub mod fence;
 pub mod group;
 pub(crate) mod leader;
@@ -28,12 +29,14 @@ pub mod lock;
 mod parents;
 pub mod queue;
 pub(crate) mod requests;
+pub(crate) mod routes;
 mod runner;
 pub mod service;
 mod set;
 pub mod settings;
-mod steps;
+pub(crate) mod steps;
 pub(crate) mod subtree;
+mod taker;
 
 #[doc(hidden)]
 pub use self::parents::Parents;

@@ -13,8 +13,9 @@ import {
   toBytes,
   toStat,
 } from "./messages.js";
+import { Producers } from "./producers.js";
 import { Queues } from "./queues.js";
-import { BUSY, type Start, first, follow, hold } from "./recipes.js";
+import { BUSY, type Start, first, follow, hold, write } from "./recipes.js";
 import { clockOf } from "./runtime.js";
 import { type Session, requirePath } from "./session.js";
 import type {
@@ -39,12 +40,14 @@ import type {
   TimeoutClock,
   WaitOptions,
   WatchEvent,
+  WorkOptions,
   WriteOptions,
   Znode,
   ZnodeOptions,
 } from "./types.js";
 import { Stream, abortable } from "./waiting.js";
 import { Watches } from "./watches.js";
+import { runWorkers } from "./workers.js";
 
 const CLOSE_LIMIT = 3000;
 
@@ -62,6 +65,7 @@ export class Client {
   #session: Session;
   #watches: Watches;
   #queues: Queues;
+  #producers: Producers;
   #acl: Acl[];
   #closing?: Promise<void>;
 
@@ -70,6 +74,7 @@ export class Client {
     this.#session = session;
     this.#watches = new Watches(session);
     this.#queues = new Queues(session, this.#watches);
+    this.#producers = new Producers(session);
     this.#acl = acl;
     this.clock = clockOf(session.runtime);
   }
@@ -90,8 +95,7 @@ export class Client {
     this.#session.bind(stream);
     stream.onEnd(
       this.#session.listen((notice) => {
-        if (notice.type !== "closed" && notice.type !== "watch" && notice.type !== "missed")
-          stream.push(notice);
+        if (notice.type !== "closed" && notice.type !== "missed") stream.push(notice);
       }),
     );
     return stream;
@@ -106,7 +110,7 @@ export class Client {
   }
 
   /**
-   * Closes the client once the running callbacks of `take` have ended, or `signal` aborts.
+   * Closes the client once the running jobs of `work` and `take` have ended, or `signal` aborts.
    * Meanwhile, `take` rejects and everything else works. Returns whether all jobs ended in time.
    */
   async shutdown(options?: Abortable): Promise<boolean> {
@@ -341,13 +345,21 @@ export class Client {
     options: Abortable & { priority?: number } = {},
   ): Promise<string> {
     const { priority = 100, signal } = known(options, "priority signal");
-    const spec = { Put: { priority: integer("priority", priority, 0, 999), data: toBytes(data) } };
-    return this.#once(path, spec, (it) => it.type === "stored" && it.name, signal);
+    return this.#producers.put(path, integer("priority", priority, 0, 999), toBytes(data), signal);
   }
 
   /** Waits for a queue's first entry. It is deleted if `work` succeeds, and put back otherwise. */
   async take<T>(path: string, work: Work<T, Job>, options: WaitOptions = {}): Promise<T> {
     return this.#queues.take(path, work, known(options, "name signal waitSignal"));
+  }
+
+  /**
+   * Runs `handler` on a queue's entries until `shutdown()` or `close()`. An entry is deleted if the
+   * handler returns and set aside if it throws, but goes back if `job.signal` has aborted by then.
+   * Rejects, after the running jobs, if the servers refuse a request or the client fails.
+   */
+  async work(path: string, handler: Work<unknown, Job>, options: WorkOptions = {}): Promise<void> {
+    return runWorkers(this.#queues, path, handler, known(options, "concurrency name onError"));
   }
 
   /** Yields a consistent snapshot of a configuration, at first and after changes. */
@@ -380,6 +392,6 @@ export class Client {
       return [key, value === null ? undefined : toBytes(value)];
     });
     const spec = { Update: { version, values } };
-    return this.#once(path, spec, (it) => it.type === "written" && it.version, signal);
+    return write(this.#session, path, spec, (it) => it.type === "written" && it.version, signal);
   }
 }

@@ -279,7 +279,7 @@ impl<'a> Ordeal<'a> {
                 .add_contender((library, Task::Lock), servers, TIMEOUT);
             let hold =
                 |sim: &Sim| sim.contenders[HOLDER].holds() && sim.tokens(OURS[0]).next().is_some();
-            // A small limit may throttle the request, and recipes leave it to their caller to try again.
+            // The members may not know yet that their disks have room again.
             for _ in 0..5 {
                 if !self.wait(Span::from_ms(2_000), hold)? {
                     self.sim.intervene(&lock);
