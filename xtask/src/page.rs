@@ -1,6 +1,9 @@
 //! Builds the page in one of two forms: optimised for size, in `target/www`, or as a quick draft, in `target/draft`.
 //! Each step runs only if its inputs have changed.
 
+mod order;
+mod squeeze;
+
 use core::hash::Hasher;
 use core::time::Duration;
 use std::fs;
@@ -49,6 +52,7 @@ pub(crate) fn optimised() -> Result<PathBuf> {
     let mut inputs = files(&crate::root().join("www"))?;
     inputs.extend([module.clone(), tool("page-bind")?, tool("page-pack")?]);
     inputs.push(crate::root().join("xtask/src/notices.rs"));
+    inputs.extend(files(&crate::root().join("xtask/src/page"))?);
     inputs.extend(wasm_opt.iter().chain(&esbuild).cloned());
     let page = crate::target("www");
     rebuild(&page, inputs, |fresh| {
@@ -57,7 +61,9 @@ pub(crate) fn optimised() -> Result<PathBuf> {
         bind(&module, fresh, wasm_opt.is_some())?;
         if let Some(program) = &wasm_opt {
             optimise(program, &fresh.join(MODULE))?;
+            squeeze::module(program, fresh)?;
         }
+        squeeze::join_styles(fresh)?;
         say_length(fresh)?;
         keep_offline(fresh)?;
         if let Some(program) = &esbuild {
@@ -201,7 +207,7 @@ fn optimise(program: &Path, module: &Path) -> Result<()> {
         .args(&["--low-memory-unused", "-Oz"])
         // Rebuilding the control flow saves half a percent, and needs two passes to clean up.
         .args(&["--flatten", "--rereloop", "-Oz", "-Oz"])
-        // Copies of one generic function are alike: beside each other they are within gzip's window of 32 KiB.
+        // Copies of one generic function are alike, so this is a good start for `order`.
         .args(&["--reorder-functions-by-name", "--strip-debug"])
         .args(&BROWSER_FEATURES)
         .args(&[module, Path::new("-o"), module])
