@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Result;
-use base64::prelude::{BASE64_STANDARD, Engine};
 use regex_lite::{Captures, Regex};
 use serde_json::json;
 
@@ -133,9 +132,10 @@ fn inlined(name: &str, loader: &str) -> Result<String> {
     let compiled = format!("{}/page/otterkeeper_js_{name}.wasm", toolchain::PAGE);
     let folder = crate::target("npm").join(name);
     page::bind(&toolchain::folder().join(compiled), &folder, false)?;
-    let module = BASE64_STANDARD.encode(fs::read(folder.join(page::MODULE))?);
+    let bytes = fs::read(folder.join(page::MODULE))?;
+    let module: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     Ok(fs::read_to_string(folder.join("otterkeeper.js"))?
-        + &loader.replace("WASM_IN_BASE64", &module))
+        + &loader.replace("WASM_IN_HEX", &module))
 }
 
 /// Tells the scripts in `tests/npm` where everything is.
