@@ -134,8 +134,10 @@ fn inlined(name: &str, loader: &str) -> Result<String> {
     page::bind(&toolchain::folder().join(compiled), &folder, false)?;
     let bytes = fs::read(folder.join(page::MODULE))?;
     let module: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(fs::read_to_string(folder.join("otterkeeper.js"))?
-        + &loader.replace("WASM_IN_HEX", &module))
+    Ok(
+        fs::read_to_string(folder.join("otterkeeper.js"))?
+            + &loader.replace("WASM_IN_HEX", &module),
+    )
 }
 
 /// Tells the scripts in `tests/npm` where everything is.
