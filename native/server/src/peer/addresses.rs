@@ -73,18 +73,20 @@ impl Peer {
     /// The address for the next attempt, after this many failures: those that are known take turns.
     pub(super) fn address_to_dial(&self, failures: usize) -> String {
         let configured = self.address.borrow();
-        match failures % 2 == 1 && !self.listed.is_empty() || configured.is_empty() {
-            true => self.listed.clone(),
-            false => configured.clone(),
+        if failures % 2 == 1 && !self.listed.is_empty() || configured.is_empty() {
+            self.listed.clone()
+        } else {
+            configured.clone()
         }
     }
 
     /// Where the peer is reached, or should be.
     pub(super) fn reached_at(&self) -> String {
         let dialled = self.dialled.borrow();
-        match self.lanes[0].up.get() && !dialled.is_empty() {
-            true => dialled.clone(),
-            false => self.address.borrow().clone(),
+        if self.lanes[0].up.get() && !dialled.is_empty() {
+            dialled.clone()
+        } else {
+            self.address.borrow().clone()
         }
     }
 

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::{Peer, Peers};
 
-/// Time for which a removed member stays connected, so that the node can tell it of its removal.
+/// How long a removed member stays connected, so that the node can tell it that it was removed.
 const REMOVED_GRACE: Duration = Duration::from_secs(3);
 
 impl Peers {

@@ -466,7 +466,7 @@ fn is_idle(sim: &Sim, client: ClientId) -> bool {
         .any(|it| it.id == client && it.attached && it.pending == 0)
 }
 
-/// Whether the leader has applied all that is committed.
+/// Whether the leader has applied every committed entry.
 fn is_current(sim: &Sim) -> bool {
     sim.leader_view()
         .is_some_and(|it| it.applied() == sim.committed())
