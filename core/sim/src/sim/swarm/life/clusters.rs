@@ -154,6 +154,12 @@ impl World {
             main.is_some_and(has_workload)
         })?;
         self.pass(Span::from_ms(1_000))?;
+        // From here on the cluster runs without its servers, so nothing dials any more.
+        self.work_until(|world| {
+            let wanted = || world.wanted.keys();
+            let is_linked = |one, other| one == other || world.network.is_linked(one, other);
+            wanted().all(|one| wanted().all(|other| is_linked(*one, *other)))
+        })?;
         let sim = self.main_sim()?;
         // Their writes would keep the members from ever being level.
         sim.contenders.clear();

@@ -59,7 +59,7 @@ pub(super) struct Run {
     pub(super) follower: Follower,
     intent: Intent,
     config: NodeConfig,
-    tick_at: Time,
+    pub(super) tick_at: Time,
 }
 
 impl Server {

@@ -45,6 +45,23 @@ fn a_link_is_not_dropped_again_while_its_end_keeps_an_old_configuration() {
 }
 
 #[test]
+fn the_audit_waits_for_a_connection_that_is_still_down() {
+    succeeds(|world| {
+        world.want_founders(&SERVERS[..3]);
+        world.settle()?;
+        let leader = world.leader().ok_or(Over)?.id();
+        let follower = NodeId(leader.0 % 3 + 1);
+        world.disconnect(follower);
+        // The audit's first second passes before anyone dials again.
+        for id in &SERVERS[..3] {
+            let at = world.now + Span::from_ms(1_500);
+            world.server_mut(*id).run.as_mut().ok_or(Over)?.tick_at = at;
+        }
+        world.audit()
+    });
+}
+
+#[test]
 fn a_restarted_takeover_is_held_to_its_new_warning() {
     succeeds(|world| {
         let home = SERVERS[0];
