@@ -1,9 +1,9 @@
 //! `otterkeeper bench`.
 
 use std::fs;
-use std::process::Command;
+use std::process::{Command, Output};
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
+use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder, wait_until};
 use serde_json::{Value, json};
 
 use super::verbs::Line;
@@ -141,4 +141,41 @@ fn listed_znodes_are_measured_over_tls_with_a_login() {
     ]);
     assert!(!stat("/bench").contains("cversion = 2\n"));
     assert!(stat("/bench").contains("numChildren = 2\n"));
+}
+
+#[test]
+fn every_traffic_pattern_runs_and_a_refusal_ends_it() {
+    let line = Line::new();
+    let bench = |pattern: &str, target: &str| {
+        let brief = [
+            "--json",
+            "-c=2",
+            "--keys=20",
+            "--warm-up=0",
+            "--seconds=0.3",
+        ];
+        otterkeeper(&[&["bench", "--traffic", pattern, target][..], &brief].concat())
+    };
+    let runs = |pattern: &str, target: &str| {
+        // On a busy machine, no round may end in so short a time.
+        let is_decided = |it: &Output| !String::from_utf8_lossy(&it.stderr).contains("no round");
+        let output = wait_until("a round ends", || bench(pattern, target), is_decided);
+        assert!(output.status.success(), "{pattern}: {output:?}");
+        let report: Value = serde_json::from_slice(&output.stdout).expect("it is JSON");
+        assert!(report["rounds"].as_u64() > Some(0), "{report}");
+    };
+    let zk = format!("--zk={}", line.zk());
+    for pattern in "list discovery state multi insert sessions watch sync".split(' ') {
+        runs(pattern, &zk);
+    }
+    assert_eq!(line.run(&["ls", "/bench/list-20-10"]).lines().count(), 20);
+    let folder = temp_folder();
+    for pattern in ["list", "state"] {
+        runs(pattern, &format!("--floor={}", folder.path().display()));
+    }
+
+    line.run(&["setAcl", "/bench/list-20-10", "world:anyone:cda"]);
+    let said = || String::from_utf8(bench("list", &zk).stderr).expect("text");
+    let is_refused = |said: &String| said.contains("refused /bench/list-20-10: error -102");
+    wait_until("the refusal is reported", said, is_refused);
 }

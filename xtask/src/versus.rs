@@ -10,6 +10,7 @@ mod memory;
 mod observe;
 mod recipes;
 mod results;
+mod traffic;
 mod zookeeper;
 
 use core::time::Duration;
@@ -72,6 +73,10 @@ pub(crate) struct Args {
     /// Instead measures queues, locks and settings with our clients and with Curator (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     recipes: bool,
+    /// Instead measures lists, transactions and large values from clients that wait for each
+    /// reply, on a real disk (Linux)
+    #[arg(long, group = "compared", conflicts_with = "memory")]
+    traffic: bool,
     /// With --large: the number of znodes in each tree
     #[arg(long, default_value_t = 5_000_000, requires = "large")]
     znodes: u32,
@@ -81,15 +86,15 @@ pub(crate) struct Args {
     /// Measures this server, such as an earlier release, instead of building one
     #[arg(long, value_name = "FILE", conflicts_with = "packed")]
     program: Option<PathBuf>,
-    /// With --deployed or --large: measures this server too, such as an earlier release.
+    /// With --deployed, --large or --traffic: measures this server too, such as an earlier release.
     /// With --recipes: this build of the Rust client's example `load`
     #[arg(long, value_name = "FILE", requires = "compared")]
     baseline: Option<PathBuf>,
     /// With --deployed: multiplies the size of each load, to see how memory grows
     #[arg(long, default_value_t = 1, requires = "deployed")]
     scale: usize,
-    /// With --deployed, --large or --recipes: runs only the loads whose names contain one of these
-    /// strings
+    /// With --deployed, --large, --recipes or --traffic: runs only the loads whose names contain
+    /// one of these strings
     #[arg(
         long,
         value_name = "TEXT,...",
@@ -130,11 +135,13 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     if kinds.contains(&Kind::ZooKeeper) {
         zookeeper::install()?;
     }
-    if args.deployed || args.large || args.recipes || args.memory {
+    if args.deployed || args.large || args.recipes || args.traffic || args.memory {
         let held = if args.deployed {
             deployed::measure(&kinds, args)?
         } else if args.recipes {
             recipes::measure(&kinds, args)?
+        } else if args.traffic {
+            traffic::measure(&kinds, args)?
         } else if args.large {
             large::measure(&kinds, args)?
         } else {

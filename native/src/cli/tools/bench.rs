@@ -18,6 +18,7 @@ mod setup;
 mod sync_rate;
 #[cfg(feature = "tls")]
 mod tls;
+mod traffic;
 pub(crate) mod usage;
 mod wire;
 
@@ -36,6 +37,7 @@ use self::floor::Floor;
 use self::load::{Churn, Stage};
 use self::paths::{Numbered, Paths};
 use self::server::Server;
+use self::traffic::Pattern;
 use self::wire::Template;
 use crate::cli::console::progress::styled_progress;
 use crate::cli::remote::{Auth, auth};
@@ -74,7 +76,7 @@ pub(crate) struct Args {
     /// Size of each value in bytes.
     #[arg(long, default_value_t = 100, value_parser = within(0..=1_000_000))]
     value_bytes: u32,
-    /// Number of znodes that are read and written at random.
+    /// Number of znodes that are read and written at random, or that --traffic lists.
     #[arg(long, default_value_t = 1_000, value_parser = within(1..=100_000_000))]
     keys: u32,
     /// Parent of these znodes. It is created if it is missing.
@@ -138,8 +140,17 @@ pub(crate) struct Args {
     /// authority that signed the servers' certificates.
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", conflicts_with_all = ["floor", "failover", "fsync_probe", "reads", "window", "churn", "rate"])]
-    #[arg(conflicts_with_all = ["paths", "auth", "tls_ca"])]
+    #[arg(conflicts_with_all = ["paths", "auth", "tls_ca", "traffic"])]
     tls_reconnect: Option<PathBuf>,
+    /// Make requests as applications do, with each client waiting for its replies. The results
+    /// count rounds of this pattern.
+    #[arg(long, value_name = "PATTERN")]
+    #[arg(conflicts_with_all = ["window", "reads", "churn", "rate", "reuse", "paths"])]
+    #[arg(conflicts_with_all = ["failover", "fsync_probe"])]
+    traffic: Option<Pattern>,
+    /// With --traffic: length of each name in the list, in bytes.
+    #[arg(long, default_value_t = 10, value_parser = within(10..=1_000), requires = "traffic")]
+    name_bytes: u32,
     /// Print the results as one line of JSON.
     #[arg(long)]
     json: bool,
@@ -159,6 +170,22 @@ impl Args {
             Ok(server)
         };
         self.servers.iter().map(server).collect()
+    }
+
+    /// Starts the floor servers if they were asked for. A read returns `value`.
+    fn start_floor(&self, value: &[u8]) -> anyhow::Result<Option<Floor>> {
+        let start = |directory: &PathBuf| {
+            let failed = || format!("cannot start servers with logs in {}", directory.display());
+            Floor::start(directory, value).with_context(failed)
+        };
+        self.floor.as_ref().map(start).transpose()
+    }
+
+    fn servers_or(&self, floor: Option<&Floor>) -> anyhow::Result<Vec<Server>> {
+        match floor {
+            Some(floor) => Ok(vec![Server::resolve(&floor.address.to_string())?]),
+            None => self.servers(),
+        }
     }
 
     fn keys(&self) -> Numbered {
@@ -191,6 +218,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         })
     } else if args.failover {
         measure_failover(args)?
+    } else if let Some(pattern) = args.traffic {
+        traffic::run(args, pattern)?
     } else {
         measure_load(args)?
     };
@@ -213,16 +242,8 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         None => Paths::Numbered(args.keys()),
     };
     let keys = paths.count();
-    let floor = match &args.floor {
-        Some(directory) => Some(Floor::start(directory, &value).with_context(|| {
-            format!("cannot start servers with logs in {}", directory.display())
-        })?),
-        None => None,
-    };
-    let servers = match &floor {
-        Some(floor) => vec![Server::resolve(&floor.address.to_string())?],
-        None => args.servers()?,
-    };
+    let floor = args.start_floor(&value)?;
+    let servers = args.servers_or(floor.as_ref())?;
     if floor.is_none() {
         setup::run(args, &servers, &value)?;
         if args.paths.is_some() || args.reuse {

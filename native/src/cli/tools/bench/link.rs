@@ -1,9 +1,8 @@
-//! A blocking connection with a session, for tasks that need no speed: creating znodes, finding the roles of
-//! servers, and measuring a failover.
+//! A blocking connection with a session, for everything but the pipelined loads.
 
 use core::net::SocketAddr;
 use core::time::Duration;
-use std::io::{self, Read, Write};
+use std::io::{self, BufReader, Read, Write};
 use std::net::TcpStream;
 
 use super::server::{Server, Stream};
@@ -25,12 +24,15 @@ pub(super) fn is_follower(server: SocketAddr) -> io::Result<bool> {
 }
 
 pub(super) struct Link {
-    stream: Stream<TcpStream>,
+    stream: BufReader<Stream<TcpStream>>,
     session: Session,
     /// Number of the next request.
     xid: i32,
     /// Number of the next expected reply.
     expected: i32,
+    /// The events that have come and were not awaited yet.
+    events: u32,
+    /// The last frame.
     input: Vec<u8>,
     output: Vec<u8>,
 }
@@ -45,15 +47,15 @@ impl Link {
         stream.write_all(&wire::connect(&session, SESSION_MS))?;
         let (xid, expected) = (1, 1);
         let mut link = Self {
-            stream,
+            stream: BufReader::with_capacity(64 << 10, stream),
             session,
             xid,
             expected,
+            events: 0,
             input: Vec::new(),
             output: Vec::new(),
         };
-        let body = link.frame()?;
-        let Some(session) = Session::parse(&body)? else {
+        let Some(session) = Session::parse(link.frame()?)? else {
             return Err(io::Error::new(
                 io::ErrorKind::NotFound,
                 "the session has expired",
@@ -61,8 +63,8 @@ impl Link {
         };
         link.session = session;
         if !server.login.is_empty() {
-            link.stream.write_all(&server.login)?;
-            if wire::reply(&link.frame()?)? != (wire::AUTH_XID, 0) {
+            link.stream.get_mut().write_all(&server.login)?;
+            if wire::reply(link.frame()?)? != (wire::AUTH_XID, 0) {
                 return Err(io::Error::other("the server rejected --auth"));
             }
         }
@@ -87,9 +89,14 @@ impl Link {
 
     /// Sends all queued requests and waits for one reply.
     pub(super) fn answer(&mut self) -> io::Result<i32> {
-        self.stream.write_all(&self.output)?;
+        self.stream.get_mut().write_all(&self.output)?;
         self.output.clear();
-        let (xid, error) = wire::reply(&self.frame()?)?;
+        let (xid, error) = loop {
+            match wire::reply(self.frame()?)? {
+                (wire::EVENT_XID, _) => self.events += 1,
+                reply => break reply,
+            }
+        };
         if xid != self.expected {
             return Err(io::Error::other(format!(
                 "received reply {xid} instead of {}",
@@ -100,25 +107,36 @@ impl Link {
         Ok(error)
     }
 
+    /// The reply that `answer` has just received.
+    pub(super) fn reply(&self) -> &[u8] {
+        &self.input
+    }
+
+    /// Waits for a watch's event, unless one has come already. No request may be outstanding.
+    pub(super) fn await_event(&mut self) -> io::Result<()> {
+        if self.events > 0 {
+            self.events -= 1;
+        } else if wire::reply(self.frame()?)?.0 != wire::EVENT_XID {
+            return Err(io::Error::other("received a reply instead of an event"));
+        }
+        Ok(())
+    }
+
     /// Closes the session. An error does not matter, because the session expires anyway.
     pub(super) fn close(mut self) {
         let _gone_anyway = self.call(&Template::close(), b"", 0);
     }
 
-    fn frame(&mut self) -> io::Result<Vec<u8>> {
-        self.stream.flush()?;
-        loop {
-            if let Some((body, length)) = wire::frame(&self.input)? {
-                let body = body.to_vec();
-                self.input.drain(..length);
-                return Ok(body);
-            }
-            let mut chunk = [0; 4_096];
-            let count = self.stream.read(&mut chunk)?;
-            if count == 0 {
-                return Err(io::ErrorKind::ConnectionAborted.into());
-            }
-            self.input.extend_from_slice(&chunk[..count]);
-        }
+    fn frame(&mut self) -> io::Result<&[u8]> {
+        let closed = |error: io::Error| match error.kind() {
+            io::ErrorKind::UnexpectedEof => io::ErrorKind::ConnectionAborted.into(),
+            _ => error,
+        };
+        self.stream.get_mut().flush()?;
+        let mut prefix = [0; 4];
+        self.stream.read_exact(&mut prefix).map_err(closed)?;
+        self.input.resize(wire::frame_length(prefix)?, 0);
+        self.stream.read_exact(&mut self.input).map_err(closed)?;
+        Ok(&self.input)
     }
 }

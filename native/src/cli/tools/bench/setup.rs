@@ -23,6 +23,11 @@ pub(super) fn run(args: &Args, servers: &[Server], value: &[u8]) -> anyhow::Resu
     if args.paths.is_none() {
         create(args, &servers[0], value)?;
     }
+    catch_up(servers)
+}
+
+/// Waits until every server has all earlier writes.
+pub(super) fn catch_up(servers: &[Server]) -> anyhow::Result<()> {
     for server in servers {
         let mut link = open(server)?;
         let code = link.call(&Template::sync(), b"/", 0)?;
@@ -68,13 +73,15 @@ pub(super) fn find_any(paths: &mut Paths, server: &Server) -> anyhow::Result<()>
     Ok(())
 }
 
-fn create(args: &Args, server: &Server, value: &[u8]) -> anyhow::Result<()> {
-    if !args.root.starts_with('/') || args.root.ends_with('/') {
-        bail!(
-            "--root {} must start with a slash and must not end with one",
-            args.root
-        );
+pub(super) fn check_root(root: &str) -> anyhow::Result<()> {
+    if !root.starts_with('/') || root.ends_with('/') {
+        bail!("--root {root} must start with a slash and must not end with one");
     }
+    Ok(())
+}
+
+fn create(args: &Args, server: &Server, value: &[u8]) -> anyhow::Result<()> {
+    check_root(&args.root)?;
     let (mut link, mut keys) = (open(server)?, args.keys());
     let churn_root = args.churn.then(|| keys.churn_root(std::process::id()));
     for parent in [&args.root].into_iter().chain(&churn_root) {
@@ -107,7 +114,7 @@ fn create(args: &Args, server: &Server, value: &[u8]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn check(path: &[u8], code: i32) -> anyhow::Result<()> {
+pub(super) fn check(path: &[u8], code: i32) -> anyhow::Result<()> {
     if !matches!(code, 0 | NODE_EXISTS) {
         let path = String::from_utf8_lossy(path);
         bail!("the server refused to write {path}: error {code}");
@@ -115,7 +122,7 @@ fn check(path: &[u8], code: i32) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn open(server: &Server) -> anyhow::Result<Link> {
+pub(super) fn open(server: &Server) -> anyhow::Result<Link> {
     Link::open(server, Session::default(), SILENCE).with_context(|| {
         format!(
             "cannot open a session at {}: check that a server is listening there for ZooKeeper \

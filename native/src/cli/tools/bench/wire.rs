@@ -10,14 +10,25 @@ const DELETE: i32 = 2;
 const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
 const SYNC: i32 = 9;
+const GET_CHILDREN2: i32 = 12;
+const MULTI: i32 = 14;
 const CLOSE: i32 = -11;
 const AUTH: i32 = 100;
 
 /// The xid of a login and of its reply.
 pub(super) const AUTH_XID: i32 = -4;
 
+/// The xid of a watch's event.
+pub(super) const EVENT_XID: i32 = -1;
+
+/// The flags of a create.
+pub(super) const EPHEMERAL: i32 = 1;
+pub(super) const SEQUENTIAL: i32 = 2;
+
 /// Limit on the size of a reply in bytes.
-const LIMIT_BYTES: usize = 16 << 20;
+const LIMIT_BYTES: usize = 64 << 20;
+/// The bytes of a reply before its body.
+const HEADER_BYTES: usize = 16;
 
 /// The request that opens or resumes a session.
 pub(super) fn connect(session: &Session, timeout_ms: u32) -> Vec<u8> {
@@ -59,15 +70,23 @@ impl Session {
 
 /// Splits the first whole frame off `bytes`. Returns its body, and its length with the prefix.
 pub(super) fn frame(bytes: &[u8]) -> io::Result<Option<(&[u8], usize)>> {
-    let Some(length) = int(bytes, 0) else {
+    let Some(prefix) = bytes.first_chunk() else {
         return Ok(None);
     };
-    let Some(length) = usize::try_from(length).ok().filter(|&n| n <= LIMIT_BYTES) else {
-        return Err(io::Error::other(format!(
-            "a frame has an invalid length of {length} bytes"
-        )));
-    };
+    let length = frame_length(*prefix)?;
     Ok(bytes.get(4..4 + length).map(|body| (body, 4 + length)))
+}
+
+pub(super) fn frame_length(prefix: [u8; 4]) -> io::Result<usize> {
+    let length = i32::from_be_bytes(prefix);
+    let valid = usize::try_from(length).ok().filter(|&n| n <= LIMIT_BYTES);
+    let invalid = || format!("a frame has an invalid length of {length} bytes");
+    valid.ok_or_else(|| io::Error::other(invalid()))
+}
+
+/// The path in the reply to a create.
+pub(super) fn created(reply: &[u8]) -> Option<&str> {
+    str::from_utf8(reply.get(HEADER_BYTES + 4..)?).ok()
 }
 
 /// Parses the start of a reply: the number of the request, and the error code or 0.
@@ -112,6 +131,30 @@ impl Template {
         Self::new(CREATE, out)
     }
 
+    /// Gives a create these flags.
+    pub(super) fn with_flags(mut self, flags: i32) -> Self {
+        self.after_path.truncate(self.after_path.len() - 4);
+        self.after_path.extend(flags.to_be_bytes());
+        self
+    }
+
+    /// Runs these operations on their paths in one transaction. This request has no path.
+    pub(super) fn multi<'a>(parts: impl IntoIterator<Item = (&'a Self, &'a str)>) -> Self {
+        let mut out = Vec::new();
+        let header = |out: &mut Vec<u8>, operation: i32| {
+            out.extend(operation.to_be_bytes());
+            out.push(u8::from(operation == -1));
+            out.extend((-1_i32).to_be_bytes());
+        };
+        for (part, path) in parts {
+            header(&mut out, part.operation);
+            put_bytes(&mut out, path.as_bytes());
+            out.extend_from_slice(&part.after_path);
+        }
+        header(&mut out, -1);
+        Self::new(MULTI, out)
+    }
+
     /// Deletes a znode in any version.
     pub(super) fn delete() -> Self {
         Self::new(DELETE, (-1_i32).to_be_bytes().into())
@@ -139,6 +182,16 @@ impl Template {
         Self::new(GET_DATA, vec![0])
     }
 
+    /// Lists a znode's children without registering a watch.
+    pub(super) fn get_children() -> Self {
+        Self::new(GET_CHILDREN2, vec![0])
+    }
+
+    /// Makes a read register a watch.
+    pub(super) fn watching(self) -> Self {
+        Self::new(self.operation, vec![1])
+    }
+
     /// Makes a server catch up with the leader.
     pub(super) const fn sync() -> Self {
         Self::new(SYNC, Vec::new())
@@ -153,6 +206,17 @@ impl Template {
         self.operation == GET_DATA
     }
 
+    /// The error code in the reply to this request, or 0.
+    pub(super) fn error_in(&self, body: &[u8]) -> io::Result<i32> {
+        // Each result of a failed multi is a header of 9 bytes and a code, which is 0 for the
+        // operations before the one that failed.
+        if self.operation == MULTI && int(body, HEADER_BYTES) == Some(-1) {
+            let mut codes = body[HEADER_BYTES..].chunks(13).filter_map(|it| int(it, 9));
+            return Ok(codes.find(|code| *code != 0).unwrap_or(-1));
+        }
+        Ok(reply(body)?.1)
+    }
+
     /// Appends the request to `out`.
     pub(super) fn put(&self, xid: i32, path: &[u8], count: u64, out: &mut Vec<u8>) {
         let start = out.len();
@@ -161,7 +225,7 @@ impl Template {
                 .map(i32::to_be_bytes)
                 .as_flattened(),
         );
-        if self.operation != CLOSE {
+        if !matches!(self.operation, CLOSE | MULTI) {
             put_bytes(out, path);
         }
         let after_path = out.len();
@@ -213,7 +277,7 @@ pub(super) fn answer(asked: &Asked, value: &[u8], out: &mut Vec<u8>) {
     out.extend(asked.xid.to_be_bytes());
     // The zxid, and no error.
     out.extend([0; 12]);
-    if asked.operation == GET_DATA {
+    if matches!(asked.operation, GET_DATA | GET_CHILDREN2) {
         put_bytes(out, value);
     }
     if asked.operation != CLOSE {
@@ -268,6 +332,13 @@ mod tests {
         assert_eq!(length, out.len());
         assert_eq!(&body[12..25], b"/bench/000042");
         assert_eq!(&body[29..39], [0, 0, 0, 0, 0, 0, 0, 5, 7, 7]);
+    }
+
+    #[test]
+    fn a_failed_multi_is_an_error() {
+        let result = |code: i32| [&[0xff; 4][..], &[0], &[0; 4], &code.to_be_bytes()].concat();
+        let reply = [vec![0; HEADER_BYTES], result(0), result(-110), result(-2)].concat();
+        assert_eq!(Template::multi([]).error_in(&reply).expect("a code"), -110);
     }
 
     #[test]
