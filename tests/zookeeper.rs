@@ -7,6 +7,7 @@ pub(crate) mod foreign;
 mod growing;
 pub(crate) mod java;
 mod kazoo;
+mod lists;
 mod member_port;
 pub(crate) mod migration;
 mod monitors;

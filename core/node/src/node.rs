@@ -14,6 +14,7 @@ pub(crate) mod input_kinds;
 mod inputs;
 mod io;
 mod leader;
+mod listing;
 mod outage;
 mod replica;
 pub(crate) mod snapshots;
@@ -37,6 +38,8 @@ pub use self::io::{
     ReadNow, SavePart, SnapshotImage, SnapshotStage,
 };
 pub use self::leader::auto_join::Objection;
+#[doc(hidden)]
+pub use self::listing::Listing;
 pub use self::outage::Outage;
 pub use self::snapshots::CopyProgress;
 pub use self::view::View;
@@ -71,7 +74,7 @@ use crate::config::Flaw;
 use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::raft::halt::REPLACE_MEMBER;
 use crate::raft::{Effect, Raft};
-use crate::request::Request;
+use crate::request::{Read, Request};
 use crate::service::command::{Change, LogCommand};
 use crate::service::machine::Machine;
 use crate::service::session::Deadlines;
@@ -331,6 +334,18 @@ impl Node {
     #[must_use]
     pub fn data_at(&self, now: Time, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
         self.clients.data_now(now, conn, path, &self.replica)
+    }
+
+    /// Answers a read of children as `read_at` does, but without a copy of each name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn listing_at<'a>(
+        &'a self,
+        now: Time,
+        conn: ConnId,
+        read: &'a Read,
+    ) -> Option<Listing<'a>> {
+        self.clients.listing_now(now, conn, read, &self.replica)
     }
 
     /// [`Node::data_at`] at the time of the last step.

@@ -50,7 +50,7 @@ pub use crate::compat::{Hub, Network, Scout, Signals};
 pub(crate) use self::flow::OVER_ALLOWANCE;
 pub(crate) use self::handle::Reading;
 pub(crate) use self::pause::PauseTimer;
-pub(crate) use self::traits::Encoder;
+pub(crate) use self::traits::{Encoder, ListingEncoder};
 
 use self::builder::Builder;
 use self::delivery::Delivery;

@@ -43,6 +43,11 @@ pub fn stored(list: &[Acl], ids: &[Identity]) -> Result<Vec<Acl>, Error> {
     }
 }
 
+/// Whether the list equals `[Acl::open()]`, which would take two allocations to build.
+pub(crate) fn is_open(list: &[Acl]) -> bool {
+    matches!(list, [Acl { perms: Acl::ALL, scheme, id }] if scheme == "world" && id == "anyone")
+}
+
 /// The first occurrence of each item, in order. A request can hold tens of thousands of them.
 fn distinct<T: Ord>(items: &[T]) -> impl Iterator<Item = &T> {
     let mut seen = BTreeSet::new();

@@ -26,7 +26,7 @@ use crate::service::command::{
 use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
 pub use crate::service::stored::{StoredStat, StoredZnode};
-use crate::service::tree::{self, Facts, Record, Tree, Znode};
+use crate::service::tree::{self, Facts, Record, Tree};
 use crate::service::znode_write::{ZnodeOp, ZnodeWrite};
 
 mod cleaning;
@@ -303,7 +303,8 @@ impl Machine {
             },
             ReadKind::Children => {
                 let mut names = Vec::with_capacity(stat.num_children as usize);
-                names.extend(self.tree.children(path).map(|child| child.name().into()));
+                let children = self.tree.named_children(path, "");
+                children.for_each(|(name, _)| names.push(text(name).into()));
                 Response::Children { names, stat }
             }
             ReadKind::Descendants => {
@@ -334,8 +335,8 @@ impl Machine {
     /// # Errors
     /// `NoNode` if the parent does not exist, `NoAuth` if the client may not read it.
     pub fn list(&self, list: &List, ids: &[Identity], most_bytes: u64) -> Result<Response, Error> {
-        let may_read = |znode: &Znode<'_>| {
-            let acl = self.tree.acl(znode.open().0.acl);
+        let may_read = |facts: &Facts| {
+            let acl = self.tree.acl(facts.acl);
             acl.is_none_or(|acl| acl::permits(acl, ids, Acl::READ))
         };
         let (parent, data) = self.open_znode(&list.path, Acl::READ, ids)?;
@@ -343,20 +344,20 @@ impl Machine {
         let from = list.after.as_str().max(&list.prefix);
         let mut children = self
             .tree
-            .children_from(&list.path, from)
-            .skip_while(|child| child.name() == list.after)
-            .take_while(|child| child.name().starts_with(&*list.prefix))
+            .named_children(&list.path, from)
+            .skip_while(|(name, _)| *name == list.after.as_bytes())
+            .take_while(|(name, _)| name.starts_with(list.prefix.as_bytes()))
             .peekable();
         let (mut znodes, mut bytes) = (Vec::new(), 0);
         while znodes.len() < list.limit as usize
             && bytes < most_bytes
-            && let Some(child) = children.next()
+            && let Some((name, child)) = children.next()
         {
-            let (data, stat) = child.read();
-            let data = data.filter(|_| list.data && may_read(&child));
-            let len = child.name().len() + data.as_ref().map_or(0, Bytes::len);
-            bytes += len as u64 + LISTED;
-            let name = child.name().into();
+            let (facts, data) = child.open();
+            let stat = facts.stat(data);
+            let data = data.filter(|_| list.data && may_read(&facts));
+            bytes += (name.len() + data.map_or(0, <[u8]>::len)) as u64 + LISTED;
+            let (name, data) = (text(name).into(), data.map(Bytes::copy_from_slice));
             znodes.push(Listed { name, stat, data });
         }
         let more = children.peek().is_some();
@@ -702,6 +703,11 @@ impl Machine {
         }
         Some(hash)
     }
+}
+
+/// A name from the tree, which holds only valid paths.
+fn text(name: &[u8]) -> &str {
+    str::from_utf8(name).unwrap_or_default()
 }
 
 #[cfg(test)]

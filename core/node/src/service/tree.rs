@@ -144,6 +144,18 @@ impl Tree {
         self.level(path, path::depth(path) as u64 + 1, from)
     }
 
+    /// [`Tree::children_from`] with the bytes of each name, which need no search for a slash.
+    #[inline]
+    pub(crate) fn named_children<'a>(
+        &'a self,
+        path: &str,
+        from: &str,
+    ) -> impl Iterator<Item = (&'a [u8], Znode<'a>)> + use<'a> {
+        let start = if path == "/" { 1 } else { path.len() + 1 };
+        let children = self.children_from(path, from);
+        children.map(move |child| (child.path_from(start), child))
+    }
+
     /// The znodes of one depth below `path`, starting at the relative path `from`.
     fn level<'a>(
         &'a self,

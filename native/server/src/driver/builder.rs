@@ -12,7 +12,7 @@ use otterkeeper_node::request::Reply;
 
 use super::config_znode;
 use super::disk_status::DiskStatus;
-use super::traits::Encoder;
+use super::traits::{Encoder, ListingEncoder};
 
 pub(super) struct Job {
     pub(super) conn: ConnId,
@@ -21,6 +21,26 @@ pub(super) struct Job {
     /// The data of `/zookeeper/config`, which a multi-read may include.
     pub(super) config: Option<Bytes>,
     pub(super) encoder: Option<Encoder>,
+    /// With the tag of the request.
+    pub(super) listing_encoder: Option<(ListingEncoder, u64)>,
+}
+
+impl Job {
+    fn build(self) -> Built {
+        if let Some((encode, tag)) = self.listing_encoder
+            && let Some(listing) = self.deferred.listing().filter(config_znode::spares)
+        {
+            let mut bytes = Vec::new();
+            encode(&mut bytes, tag, &listing);
+            return Built::Encoded(listing.zxid, bytes);
+        }
+        let (reply, cause) = self.deferred.reply_with_cause();
+        let reply = config_znode::shown(reply, self.reader, || self.config.clone());
+        match self.encoder {
+            Some(encode) => Built::Encoded(reply.zxid, encode(reply)),
+            None => Built::Plain(reply, cause),
+        }
+    }
 }
 
 pub(super) enum Built {
@@ -41,13 +61,7 @@ impl Builder {
         let ((jobs, queue), (done, built)) = (channel::<Job>(), channel());
         let work = move || {
             for job in queue {
-                let (reply, cause) = job.deferred.reply_with_cause();
-                let reply = config_znode::shown(reply, job.reader, || job.config.clone());
-                let built = match job.encoder {
-                    Some(encode) => Built::Encoded(reply.zxid, encode(reply)),
-                    None => Built::Plain(reply, cause),
-                };
-                if done.send((job.conn, built)).is_err() {
+                if done.send((job.conn, job.build())).is_err() {
                     return;
                 }
                 status.bell.notify_one();

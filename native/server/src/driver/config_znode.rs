@@ -5,7 +5,7 @@ use core::cell::RefCell;
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::members::{Reader, shown as text_for};
-use otterkeeper_node::node::Node;
+use otterkeeper_node::node::{Listing, Node};
 use otterkeeper_node::request::{Reply, Response, Stat};
 use otterkeeper_node::service::path;
 
@@ -22,6 +22,11 @@ pub(super) fn shown(mut reply: Reply, reader: Reader, stored: impl Fn() -> Optio
         rewrite(response, reader, &stored);
     }
     reply
+}
+
+/// Whether [`shown`] would leave this list as it is.
+pub(super) fn spares(listing: &Listing<'_>) -> bool {
+    !is_config(&listing.stat)
 }
 
 fn rewrite(response: &mut Response, reader: Reader, stored: &impl Fn() -> Option<Bytes>) {

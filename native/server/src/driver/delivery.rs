@@ -43,6 +43,7 @@ impl Delivery<'_> {
                         reader: client.sink.reader(*tag),
                         config: config_znode::stored(&self.shared.node),
                         encoder: client.sink.encoder(*tag),
+                        listing_encoder: client.sink.listing_encoder().map(|it| (it, *tag)),
                     };
                     if !builder.build(job) {
                         return Err(

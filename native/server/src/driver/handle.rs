@@ -331,11 +331,8 @@ impl NodeHandle {
         if may_be_now
             && let NodeRequest::Standard(request) = &request
             && client.is_in_step(queues.stepped)
-            && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, request)
+            && self.answer_now(conn, &mut *client.sink, tag, request)
         {
-            let reader = client.sink.reader(tag);
-            let reply = config_znode::shown(reply, reader, || config_znode::stored(&self.0.node));
-            client.sink.reply(tag, reply);
             self.end_read(conn, client, &mut queues, since);
             return;
         }
@@ -346,6 +343,31 @@ impl NodeHandle {
         });
         queues.push(client, NodeInput::Client { conn, tag, request });
         self.0.disk.bell.notify_one();
+    }
+
+    /// Answers a request beside the steps, if the node can.
+    fn answer_now(
+        &self,
+        conn: ConnId,
+        sink: &mut dyn ClientSink,
+        tag: u64,
+        request: &Request,
+    ) -> bool {
+        let (node, now) = (self.0.node.borrow(), self.now());
+        if let Request::Read(read) = request
+            && let Some(listing) = node
+                .listing_at(now, conn, read)
+                .filter(config_znode::spares)
+            && sink.listing(tag, &listing)
+        {
+            return true;
+        }
+        let ReadNow::Now(reply) = node.read_at(now, conn, request) else {
+            return false;
+        };
+        let stored = || config_znode::stored(&self.0.node);
+        sink.reply(tag, config_znode::shown(reply, sink.reader(tag), stored));
+        true
     }
 
     /// Passes the data of a znode to `answer`, if the node can answer at once. If it cannot, or `answer` declines, the read

@@ -7,12 +7,14 @@ use core::pin::Pin;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
 use otterkeeper_node::members::{Configuration, Reader};
-use otterkeeper_node::node::{CloseCause, CloseReason, Records, RefusalCause, SavePart};
+use otterkeeper_node::node::{CloseCause, CloseReason, Listing, Records, RefusalCause, SavePart};
 use otterkeeper_node::request::{Reply, WatchCursor, WatchEvent};
 use otterkeeper_node::wire::message::PeerMessage;
 
 /// Turns a reply into the bytes of a protocol.
 pub(crate) type Encoder = Box<dyn FnOnce(Reply) -> Vec<u8> + Send>;
+/// Appends the reply to the request with this tag to a buffer, if it is a list of children.
+pub(crate) type ListingEncoder = fn(&mut Vec<u8>, u64, &Listing<'_>);
 
 /// The way from the node to one client connection. Its methods encode into the connection's out-buffer and wake
 /// the connection's task; they never block and never call the [`NodeHandle`](super::NodeHandle).
@@ -34,6 +36,17 @@ pub trait ClientSink {
     /// How another thread can encode a long reply to the request with this tag. Without an encoder, it comes to `reply`.
     #[doc(hidden)]
     fn encoder(&self, _tag: u64) -> Option<Encoder> {
+        None
+    }
+    /// Sends a list of children straight from the tree. If it returns false, the list comes to
+    /// `reply` instead.
+    #[doc(hidden)]
+    fn listing(&mut self, _tag: u64, _listing: &Listing<'_>) -> bool {
+        false
+    }
+    /// How another thread can encode a long list in that way.
+    #[doc(hidden)]
+    fn listing_encoder(&self) -> Option<ListingEncoder> {
         None
     }
     /// Sends a reply that the encoder has made, from the state at this zxid.

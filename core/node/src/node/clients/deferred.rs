@@ -11,6 +11,7 @@ use crate::flow;
 use crate::node::access::Identities;
 use crate::node::cause::{Failure, RefusalCause, reply_at};
 use crate::node::io::NodeOutput;
+use crate::node::listing::Listing;
 use crate::node::replica::Replica;
 use crate::node::replica::reads::multi_read;
 use crate::request::{Batch, Query, Read, Reply, Request, Response};
@@ -40,6 +41,18 @@ impl Deferred {
     #[must_use]
     pub fn reply_with_cause(self) -> (Reply, Option<RefusalCause>) {
         reply_at(self.zxid, self.result())
+    }
+
+    /// The reply without a copy of each name, if it is a plain list of children.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn listing(&self) -> Option<Listing<'_>> {
+        match &*self.reads {
+            [only] if !self.is_multi && self.queries.is_empty() => {
+                Listing::of((&self.machine, self.zxid), only, self.ids.all())
+            }
+            _ => None,
+        }
     }
 
     fn result(&self) -> Result<Response, Failure> {

@@ -10,9 +10,10 @@ use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::Time;
 use crate::node::cause::{CloseCause, Failure};
 use crate::node::io::{DataNow, NodeOutput, Note, ReadNow};
+use crate::node::listing::Listing;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
-use crate::request::{Acl, Batch, Identity, Query, Reply, Request, Response};
+use crate::request::{Acl, Batch, Identity, Query, Read, ReadKind, Reply, Request, Response};
 use crate::wire;
 
 /// The next thing to do on a connection.
@@ -32,7 +33,7 @@ impl Clients {
     ) -> ReadNow {
         // The request is looked at first, so that a write costs no search for its connection.
         let can_be_now = match request {
-            Request::Read(read) => !read.watch && !self.is_long(slice::from_ref(read), replica),
+            Request::Read(read) => self.needs_no_step(read, replica),
             Request::MultiRead(reads) => !self.is_long(reads, replica),
             Request::List(list) => !list.latest,
             Request::Explain(_) | Request::Ping => true,
@@ -57,6 +58,25 @@ impl Clients {
         };
         let zxid = replica.zxid();
         ReadNow::Now(Reply { zxid, result })
+    }
+
+    fn needs_no_step(&self, read: &Read, replica: &Replica) -> bool {
+        !read.watch && !self.is_long(slice::from_ref(read), replica)
+    }
+
+    /// The children that a client wants to list, if they can be listed at once.
+    pub(in crate::node) fn listing_now<'a>(
+        &self,
+        now: Time,
+        conn: ConnId,
+        read: &'a Read,
+        replica: &'a Replica,
+    ) -> Option<Listing<'a>> {
+        if read.kind != ReadKind::Children || !self.needs_no_step(read, replica) {
+            return None;
+        }
+        let (_, ids) = self.reader(now, conn, replica)?;
+        Listing::of((&replica.machine, replica.zxid()), read, ids)
     }
 
     /// Data and Stat of a znode that a client wants to read, if it can be read at once.

@@ -13,6 +13,7 @@ use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
 use crate::node::replica::Replica;
 use crate::request::{Acl, CreateMode, Op};
+use crate::service::acl::is_open;
 use crate::service::path;
 use crate::service::tree::Tree;
 
@@ -245,7 +246,7 @@ fn data_len(path: &str, tree: &Tree) -> Option<usize> {
 
 /// The open ACL is not stored.
 fn acl_len(acl: &[Acl]) -> usize {
-    if acl == [Acl::open()] {
+    if is_open(acl) {
         return 0;
     }
     acl.iter().map(|it| it.scheme.len() + it.id.len()).sum()

@@ -5,6 +5,7 @@ mod extensions;
 
 pub(super) use extensions::MAX_REMOVED;
 
+use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -199,7 +200,11 @@ impl<'a> Transaction<'a> {
         if !path::is_plausible(asked) {
             return Err(Error::BadArguments);
         }
-        let acl = acl::stored(acl, self.ids)?;
+        let acl = if acl::is_open(acl) {
+            Cow::Borrowed(acl)
+        } else {
+            Cow::Owned(acl::stored(acl, self.ids)?)
+        };
         let parent_path = path::parent(asked);
         let (place, mut parent) = self.find(parent_path).ok_or(Error::NoNode)?;
         self.permit(&parent, Acl::CREATE)?;
@@ -365,19 +370,26 @@ impl<'a> Transaction<'a> {
         Ok(self.find(path).ok_or(Error::NoNode)?.1)
     }
 
-    /// Where a znode lies, and its metadata as this transaction has left it.
-    fn find(&self, path: &str) -> Option<(Place, Facts)> {
+    /// A znode's metadata as this transaction has left it, and its place unless that is deferred.
+    fn find(&self, path: &str) -> Option<(Option<Place>, Facts)> {
+        if let Some(facts) = self.deferred.as_ref().and_then(|all| all.get(path)) {
+            return Some((None, *facts));
+        }
         let (place, znode) = self.tree.find(path)?;
-        let deferred = self.deferred.as_ref().and_then(|all| all.get(path));
-        Some((place, deferred.map_or_else(|| znode.open().0, |it| *it)))
+        Some((Some(place), znode.open().0))
     }
 
-    /// Changes the metadata of a znode, but not its access control list.
-    fn set_facts(&mut self, path: &str, place: Place, facts: Facts) {
+    /// Changes the metadata that `find` has returned, but not the access control list.
+    fn set_facts(&mut self, path: &str, place: Option<Place>, facts: Facts) {
         let is_flawed = Flaw::ParentCopiedPerChild.is(self.tree.flaw);
-        match self.deferred.as_mut().filter(|_| !is_flawed) {
-            Some(deferred) => drop(deferred.insert(path.into(), facts)),
-            None => self.change(place, &facts, Edit::Metadata),
+        match (place, &mut self.deferred) {
+            (Some(_), Some(deferred)) if !is_flawed => drop(deferred.insert(path.into(), facts)),
+            (Some(place), _) => self.change(place, &facts, Edit::Metadata),
+            (None, deferred) => {
+                if let Some(known) = deferred.as_mut().and_then(|all| all.get_mut(path)) {
+                    *known = facts;
+                }
+            }
         }
     }
 
@@ -410,21 +422,12 @@ impl<'a> Transaction<'a> {
     /// Removes a znode that has no children.
     fn remove(&mut self, path: &str) {
         let parent_path = path::parent(path);
-        let (mut parent_acl, zxid) = (0, self.zxid);
-        let mut lose_child = |facts: &mut Facts| {
-            parent_acl = facts.acl;
-            facts.num_children = facts.num_children.saturating_sub(1);
-            facts.pzxid = zxid;
-        };
-        if let Some(facts) = self
-            .deferred
-            .as_mut()
-            .and_then(|it| it.get_mut(parent_path))
-        {
-            lose_child(facts);
-        } else if let Some((place, mut facts)) = self.find(parent_path) {
-            lose_child(&mut facts);
-            self.set_facts(parent_path, place, facts);
+        let mut parent_acl = 0;
+        if let Some((place, mut parent)) = self.find(parent_path) {
+            parent_acl = parent.acl;
+            parent.num_children = parent.num_children.saturating_sub(1);
+            parent.pzxid = self.zxid;
+            self.set_facts(parent_path, place, parent);
         }
         let old = self.tree.take(path);
         let (facts, data) = match &old {

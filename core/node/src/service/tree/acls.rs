@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use crate::base::hash;
 use crate::base::map::{Item, Key, Map};
 use crate::request::Acl;
+use crate::service::acl;
 
 /// The number of the list `world:anyone` with all permissions.
 pub(crate) const OPEN: u32 = 0;
@@ -54,7 +55,7 @@ impl Acls {
 
     /// The number of a list. A new list gets the number above the highest one, so that all members agree.
     pub(crate) fn number(&mut self, list: &[Acl]) -> u32 {
-        if list == [Acl::open()] {
+        if acl::is_open(list) {
             return OPEN;
         }
         let packed = pack(list);

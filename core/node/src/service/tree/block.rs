@@ -70,7 +70,12 @@ pub(super) struct Entry<'a> {
     pub(super) tail: &'a [u8],
 }
 
-impl Entry<'_> {
+impl<'a> Entry<'a> {
+    #[inline]
+    pub(super) fn path_from(self, start: usize) -> &'a [u8] {
+        &self.suffix[start - self.prefix.len()..]
+    }
+
     pub(super) fn path(self) -> String {
         String::from_utf8([self.prefix, self.suffix].concat()).unwrap_or_default()
     }

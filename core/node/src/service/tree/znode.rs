@@ -39,6 +39,12 @@ impl<'a> Znode<'a> {
         str::from_utf8(&suffix[block::directory(suffix).len()..]).unwrap_or_default()
     }
 
+    /// The path from this byte on, which must not come before the name.
+    #[inline]
+    pub(super) fn path_from(&self, start: usize) -> &'a [u8] {
+        self.block.entry(self.slot).path_from(start)
+    }
+
     /// The data; `None` for null.
     #[must_use]
     pub fn data(&self) -> Option<&'a [u8]> {

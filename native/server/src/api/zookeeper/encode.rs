@@ -2,14 +2,16 @@
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::node::DataNow;
+use otterkeeper_node::node::{DataNow, Listing};
 use otterkeeper_node::request::{Error, Reply, Response, WatchEvent};
 
 use super::decode::op;
-use crate::net::jute::Write;
+use crate::net::jute::{self, Write};
 
 /// The xid of every reply to a ping.
 const PING: i32 = -2;
+/// One very long name must not reserve as much for each of its siblings.
+const MOST_RESERVED_PER_NAME: usize = 256;
 
 /// What a connection must know of a packet when its reply comes. It travels through the node as the request's tag.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -175,6 +177,34 @@ pub(super) fn data(out: &mut Vec<u8>, xid: i32, reply: &DataNow<'_>) {
     }
 }
 
+/// The reply to the request for children that has this tag.
+pub(super) fn listing(out: &mut Vec<u8>, tag: u64, listing: &Listing<'_>) {
+    let Tag::Packet { xid, op } = Tag::from(tag) else {
+        return;
+    };
+    // Siblings usually have names of one length. Doubling a large buffer would copy it many times.
+    let count = listing.stat.num_children.max(0) as usize;
+    let first = listing.names().next().map_or(0, <[u8]>::len);
+    out.reserve(count * (4 + first.min(MOST_RESERVED_PER_NAME)) + 128);
+    out.frame(|out| {
+        head(out, xid, listing.zxid, 0);
+        let (start, mut count) = (out.len(), 0);
+        out.int(0);
+        listing.names().for_each(|name| {
+            out.buffer(Some(name));
+            count += 1;
+        });
+        out[start..start + 4].copy_from_slice(&jute::length(count).to_be_bytes());
+        if lists_with_stat(op) {
+            out.stat(&listing.stat);
+        }
+    });
+}
+
+const fn lists_with_stat(op: i32) -> bool {
+    matches!(op, op::GET_CHILDREN2 | op::FILTERED_LIST)
+}
+
 /// A watch event.
 pub(super) fn event(out: &mut Vec<u8>, event: &WatchEvent) {
     const SYNC_CONNECTED: i32 = 3;
@@ -222,7 +252,7 @@ fn body(out: &mut Vec<u8>, op: i32, response: &Response) {
             out.stat(stat);
         }
         Response::Identities(ids) => {
-            out.int(crate::net::jute::length(ids.len()));
+            out.int(jute::length(ids.len()));
             for id in ids {
                 out.text(&id.scheme);
                 match id.id.parse::<core::net::Ipv6Addr>() {
@@ -236,7 +266,7 @@ fn body(out: &mut Vec<u8>, op: i32, response: &Response) {
         }
         Response::Children { names, stat } => {
             out.texts(names);
-            if matches!(op, op::GET_CHILDREN2 | op::FILTERED_LIST) {
+            if lists_with_stat(op) {
                 out.stat(stat);
             }
         }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::flow::{SendBuffer, Window};
 use otterkeeper_node::members::Reader;
-use otterkeeper_node::node::{CloseReason, DataNow};
+use otterkeeper_node::node::{CloseReason, DataNow, Listing};
 use otterkeeper_node::request::{Reply, Response, WatchEvent};
 
 use crate::api::ms_since_1970;
@@ -18,7 +18,7 @@ use crate::api::zookeeper::decode::{self, op};
 use crate::api::zookeeper::encode::{self, Tag};
 use crate::api::zookeeper::keeper::Dialect;
 use crate::api::zookeeper::{Latency, four_letter_words};
-use crate::driver::{ClientSink, Encoder};
+use crate::driver::{ClientSink, Encoder, ListingEncoder};
 
 /// Packets on their way to a client, and counters of its connection.
 pub(in crate::api::zookeeper) struct Outbox {
@@ -226,6 +226,23 @@ impl ClientSink for Sink {
             }
             bytes
         }))
+    }
+
+    fn listing(&mut self, tag: u64, listing: &Listing<'_>) -> bool {
+        let mut out = self.0.borrow_mut();
+        let (Phase::Open, Tag::Packet { xid, op }) = (out.phase, Tag::from(tag)) else {
+            return false;
+        };
+        let before = out.buffer.bytes.len();
+        encode::listing(&mut out.buffer.bytes, tag, listing);
+        out.last = Some((xid, op));
+        out.zxid = out.zxid.max(listing.zxid);
+        out.answered(before);
+        true
+    }
+
+    fn listing_encoder(&self) -> Option<ListingEncoder> {
+        Some(encode::listing)
     }
 
     fn encoded_reply(&mut self, tag: u64, zxid: Index, mut reply: Vec<u8>) {
