@@ -2,6 +2,7 @@
 
 mod answer;
 mod clickhouse;
+mod debian;
 mod deployments;
 pub(crate) mod foreign;
 mod growing;

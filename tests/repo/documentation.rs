@@ -40,6 +40,22 @@ fn links_lead_to_pages_and_headings() {
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
 
+/// Everyone who migrates reads this page, and released messages and pages link into it.
+#[test]
+fn the_migration_page_is_short_and_keeps_its_anchors() {
+    let path = root().join("docs/from-zookeeper.md");
+    let text = fs::read_to_string(&path).expect("the page");
+    let words = text.split_whitespace().count();
+    assert!(words <= 1_500, "{words} words");
+    let anchors = Page::read(&path).expect("the page").anchors();
+    let released = "swap-the-binary doubtful-files swap-a-container certificates \
+        follow-and-take-over existing-connections if-zookeeper-is-lost which-ports-must-close \
+        import-the-files clients monitoring-and-scripts back-to-zookeeper";
+    for anchor in released.split(' ') {
+        assert!(anchors.contains(anchor), "{anchor}");
+    }
+}
+
 /// Comments point to a section as `docs/design-rules.md#limits`.
 #[test]
 fn comments_point_to_sections_that_exist() {

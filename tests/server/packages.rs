@@ -156,6 +156,7 @@ fn the_packages_hold_what_a_system_needs() {
             "usr/share/otterkeeper/bin/zkServer.sh",
             "usr/lib/systemd/system/otterkeeper.service",
             "etc/otterkeeper/otterkeeper.toml",
+            "usr/share/otterkeeper/otterkeeper.toml",
             "usr/share/man/man1/otterkeeper-serve.1.gz",
             "usr/share/bash-completion/completions/otterkeeper",
             "usr/share/doc/otterkeeper/deploy/monitoring/alerts.yml",

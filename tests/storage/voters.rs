@@ -46,7 +46,7 @@ fn a_voter_that_is_too_small_is_refused_or_named_and_its_removal_lifts_the_limit
 
 #[test]
 fn may_stop_does_not_count_on_a_member_without_its_directory() {
-    let cluster = Cluster::start_secure(3, "scrub-interval = '100ms'");
+    let cluster = Cluster::start_secure(3, "scrub-interval = '1h'");
     cluster.command(0, "cluster may-stop --wait 30s");
     // Let the next segment be prepared first.
     file_in(&cluster.data(2).join("log"), "2.wal");

@@ -1,5 +1,6 @@
 //! Otterkeeper is started in place of ZooKeeper, with its `zoo.cfg` and nothing else.
 
+pub(super) mod service;
 mod site;
 
 use std::fs;

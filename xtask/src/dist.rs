@@ -79,6 +79,8 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
     let documents = root.join("usr/share/doc/otterkeeper");
     for (from, to) in [
         ("otterkeeper.toml", "etc/otterkeeper/otterkeeper.toml"),
+        // `serve --check --save` replaces the file above only if it equals this one.
+        ("otterkeeper.toml", "usr/share/otterkeeper/otterkeeper.toml"),
         ("zkServer.sh", SCRIPT),
         (
             "otterkeeper.service",

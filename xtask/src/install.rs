@@ -3,6 +3,7 @@
 
 pub(crate) mod browser;
 pub(crate) mod conda;
+pub(crate) mod debian_root;
 pub(crate) mod system;
 
 use core::time::Duration;

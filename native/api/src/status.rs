@@ -213,6 +213,7 @@ impl Warning {
         Self::COULD_FOUND_RIVAL,
         Self::DAMAGE,
         "distance",
+        "foreign_folder",
         Self::LATE_WRITE,
         "repaired_damage",
         Self::RIVAL_CLUSTER,

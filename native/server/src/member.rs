@@ -4,6 +4,7 @@ mod bind;
 mod check;
 mod client_listeners;
 mod facts;
+mod import_once;
 mod load;
 pub mod mirror;
 mod ports;
@@ -45,7 +46,7 @@ use crate::settings::{Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
 use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
-use crate::telemetry::{audit, logging};
+use crate::telemetry::{audit, foreign_folder, logging};
 
 /// A member with valid settings that has not started yet.
 pub struct Launch {
@@ -132,6 +133,7 @@ async fn serve(
     } = ports;
     peers.listens_at(http.local_addr()?);
     tracing::info!("{}", budget::describe(server.memory_bytes));
+    foreign_folder::examine(&server.data);
     peers.set_budget(Budget::new(server.memory_bytes));
     let site = Rc::new(Site {
         peers: peers.clone(),
@@ -152,6 +154,7 @@ async fn serve(
         formed = peers.life().formed() => formed.map_err(|why| anyhow!(why))?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
+    import_once::spend(&server)?;
     let reopen = || Store::open(&server.data, &peers.life().identity(), &patience);
     let store = store.map_or_else(reopen, Ok).with_context(unusable)?;
     let (driver, hub) = tokio::select! {
@@ -257,13 +260,14 @@ async fn start_node(
     hub.hear(NodeInput::MemoryShare(machine.budget.enforced_share()));
     spawn_local(Rc::clone(&machine).report());
     spawn_local(memory::free_when_quiet(hub.clone()));
+    let scrubber = Rc::new(Scrubber {
+        machine,
+        life: peers.life().clone(),
+        log,
+        reported: Cell::default(),
+    });
+    spawn_local(Rc::clone(&scrubber).watch_directory());
     if !server.scrub_interval.is_zero() {
-        let scrubber = Scrubber {
-            machine,
-            life: peers.life().clone(),
-            log,
-            reported: Cell::default(),
-        };
         spawn_local(scrubber.run(server.scrub_interval));
     }
     backup::start(&server.backups, &cluster.id, &hub);

@@ -8,6 +8,7 @@ pub(crate) mod losses;
 mod predecessor;
 mod properties;
 mod saved;
+mod service;
 mod setting;
 mod setup;
 mod table;
@@ -29,6 +30,7 @@ use serde::Deserialize;
 #[doc(hidden)]
 pub use self::client_ports::ClientPorts;
 pub(crate) use self::predecessor::Predecessor;
+pub(crate) use self::service::Service;
 pub use self::setting::{Preset, Setting};
 pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};

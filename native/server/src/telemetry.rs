@@ -6,6 +6,7 @@ pub(crate) mod certificate_expiry;
 pub(crate) mod damage;
 pub(crate) mod durations;
 pub(crate) mod flight_recorder;
+pub(crate) mod foreign_folder;
 pub(crate) mod incidents;
 pub(crate) mod log_limit;
 pub(crate) mod logging;

@@ -53,9 +53,15 @@ impl Page {
             .map(|(_, place)| (anchor(&self.text[place.clone()]), place))
     }
 
-    /// The headings as they are linked to: in lower case, with hyphens between words.
+    /// The headings as they are linked to: in lower case, with hyphens between words. An
+    /// `<a id>` keeps links to a former heading working.
     pub(super) fn anchors(&self) -> BTreeSet<String> {
-        self.headings().map(|(anchor, _)| anchor).collect()
+        let former = self.text.split("<a id=\"").skip(1);
+        let former = former.filter_map(|rest| Some(rest.split_once('"')?.0.to_owned()));
+        self.headings()
+            .map(|(anchor, _)| anchor)
+            .chain(former)
+            .collect()
     }
 
     /// The part below a heading, up to the next one.

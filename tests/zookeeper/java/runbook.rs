@@ -1,4 +1,5 @@
-//! Follows `docs/from-zookeeper.md` word for word, with real ZooKeeper servers, while Java clients write, watch and hold a lock.
+//! Follows `docs/from-zookeeper.md` and `docs/mirror.md` word for word, with real ZooKeeper servers,
+//! while Java clients write, watch and hold a lock.
 
 mod clients;
 mod machines;
@@ -66,11 +67,7 @@ fn a_mirror_takes_over_and_hands_back() {
         ..Site::default()
     });
     let outcome = move_over(&mut machines, MIRROR, &[]);
-    // The mirror is an ordinary member from now on.
-    machines.operator.type_in(
-        "# On new machine 1\nsystemctl stop otterkeeper\notterkeeper serve --zoo-cfg /etc/zookeeper/conf/zoo.cfg --id 1",
-    );
-    machines.wait_for_voters();
+    machines.hand_over_to_the_service();
     go_back(&mut machines, &outcome, &[]);
     outcome.assert_sessions_survived();
 }

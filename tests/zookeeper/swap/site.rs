@@ -59,7 +59,7 @@ impl Site {
         site
     }
 
-    fn path(&self, id: usize, name: &str) -> PathBuf {
+    pub(super) fn path(&self, id: usize, name: &str) -> PathBuf {
         self.folder.path().join(id.to_string()).join(name)
     }
 

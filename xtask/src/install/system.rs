@@ -163,6 +163,16 @@ pub(crate) const BUBBLEWRAP: Need = Need {
     packages: ["bubblewrap", "bubblewrap", ""],
 };
 
+pub(super) const CONTAINERS: Need = Need {
+    name: "debootstrap and systemd-nspawn",
+    is_met: || has("/usr/sbin/debootstrap") && has("systemd-nspawn"),
+    packages: [
+        "debootstrap debian-archive-keyring systemd-container",
+        "debootstrap systemd-container",
+        "",
+    ],
+};
+
 pub(crate) const JETTY: Need = Need {
     name: "the libraries of ZooKeeper's AdminServer",
     is_met: || {

@@ -16,7 +16,7 @@ pub(super) const DEEP_SEARCH: &str = "test(/^sim::explore::.*deeper/)";
 
 /// The modules that start servers, unless they need real ZooKeeper or compile for minutes.
 const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(sim|repo::tidy|\
-    released::(golden|program|runs|upgrade)|storage::(busy|crash)|zookeeper::java)::/))";
+    released::(golden|program|runs|upgrade)|storage::(busy|crash)|zookeeper::(debian|java))::/))";
 
 pub(super) const PROGRAMS: &str = "test(/^released::program::/)";
 pub(crate) const NEMESIS: &str = "test(/^nemesis::/)";
@@ -25,6 +25,7 @@ pub(super) const ROLLOUT: &str = "test(/^released::.*last_release/)";
 pub(super) const PACKAGES: &str = "test(/^server::packages::/)";
 pub(super) const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
 pub(super) const SWAP: &str = "test(java_properties) | test(every_deployment)";
+pub(super) const DEBIAN: &str = "test(/^zookeeper::debian::/)";
 
 /// The slowest tests with real servers. They need nothing beyond the main suite's programs.
 pub(super) const MORE_PROCESSES: &str = "test(/^(\

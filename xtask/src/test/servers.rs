@@ -92,7 +92,19 @@ pub(super) fn swap(run: &Run) -> Result<()> {
         run,
         filters::SWAP,
         vec![("OTTERKEEPER_ZOOKEEPER", zookeeper)],
-    )
+    )?;
+    // Without root, the tests report that they are skipped.
+    let mut environment = Vec::new();
+    if install::can_apt() {
+        let packages = crate::target("debug-packages");
+        dist::pack(&run.builds.runner()?.server, &packages)?;
+        environment.push(("OTTERKEEPER_DIST", packages));
+        environment.push((
+            "OTTERKEEPER_DEBIAN",
+            install::debian_root::with_zookeeper()?,
+        ));
+    }
+    run_with(run, filters::DEBIAN, environment)
 }
 
 fn run_with(run: &Run, filter: &str, environment: Environment) -> Result<()> {

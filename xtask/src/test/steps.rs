@@ -434,7 +434,7 @@ pub(super) const STEPS: &[TestStep] = &[
     },
     TestStep {
         name: "swap",
-        about: "each deployment in the table of swaps, first on ZooKeeper and then swapped",
+        about: "the table of swaps on real ZooKeeper, and the manual on Debian's packages",
         lane: Foreground,
         needs: &[Linux, Programs(&[JAVA, JETTY, KERBEROS, BUBBLEWRAP])],
         builds: &[Tests],

@@ -7,8 +7,8 @@ use crate::driver::backup;
 use crate::membership;
 use crate::peer::Peers;
 use crate::security::Security;
-use crate::telemetry::certificate_expiry;
 use crate::telemetry::damage::Damage;
+use crate::telemetry::{certificate_expiry, foreign_folder};
 
 /// Everything that this server warns of at the moment.
 pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
@@ -20,6 +20,7 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
             .map(of_kind("certificate")),
     );
     warnings.extend(backup::warning().map(of_kind("backup")));
+    warnings.extend(foreign_folder::warning().map(of_kind("foreign_folder")));
     for (damage, _) in Damage::ALL {
         let kind = if damage.is_open() {
             Warning::DAMAGE

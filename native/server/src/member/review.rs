@@ -13,7 +13,7 @@ use crate::migration::live_process;
 use crate::migration::probe::Served;
 use crate::settings::control::StatusPort;
 use crate::settings::losses::{self, Loss};
-use crate::settings::{Running, Settings, Surroundings, ZooCfg};
+use crate::settings::{Running, Service, Settings, Surroundings, ZooCfg};
 
 const VERDICT_LINES: usize = 15;
 
@@ -65,7 +65,11 @@ impl Review {
             (Some(path), _) => ZooCfg::read(path, around)?,
             (None, _) => ZooCfg::default(),
         };
-        let settings = given.clone().over_zoo_cfg(&cfg);
+        let mut settings = given.clone().over_zoo_cfg(&cfg);
+        let service = self.save.as_deref().map_or(Ok(None), Service::of)?;
+        if let Some(service) = &service {
+            service.adopt(&mut settings, given)?;
+        }
         let launch = Launch::new(settings.clone(), cfg, follower)?;
         let (server, mut predecessor) = (&launch.server, launch.server.predecessor.clone());
         let warnings = check::files(server)?;
@@ -87,11 +91,16 @@ impl Review {
         }
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
-            settings.clone().save(&predecessor, &lines, path)?;
-            lines.push(format!(
-                "saved: start with `otterkeeper serve --config {}`",
-                path.display()
-            ));
+            if let Some(service) = &service {
+                lines.extend(service.save(settings.clone(), &predecessor, &lines)?);
+            } else {
+                settings.clone().save(&predecessor, &lines, path)?;
+                lines.push(format!(
+                    "saved: start with `otterkeeper serve --config {}`",
+                    path.display()
+                ));
+            }
+            lines.extend(settings.token_advice(path));
         }
         lines.extend([preview.plan, warnings, launch.notes, preview.differences].concat());
         if self.verbose {

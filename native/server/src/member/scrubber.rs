@@ -25,6 +25,7 @@ use crate::telemetry::damage::Damage;
 /// After this time, a repair is left to the next pass.
 const PATIENCE: Duration = Duration::from_secs(30);
 const POLL_EVERY: Duration = Duration::from_millis(20);
+const WATCH_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct Scrubber {
     pub(super) machine: Rc<Machine>,
@@ -34,7 +35,18 @@ pub(super) struct Scrubber {
 }
 
 impl Scrubber {
-    pub(super) async fn run(self, pause: Duration) {
+    /// `may-stop` must not count on a member without its directory until the next pass.
+    pub(super) async fn watch_directory(self: Rc<Self>) {
+        loop {
+            sleep(WATCH_EVERY).await;
+            let is_gone = !self.has_directory();
+            if is_gone != self.reported.get().directory {
+                self.report();
+            }
+        }
+    }
+
+    pub(super) async fn run(self: Rc<Self>, pause: Duration) {
         loop {
             sleep(pause).await;
             if self.has_directory() {

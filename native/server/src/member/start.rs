@@ -10,7 +10,7 @@ use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{Intent, Report, Settings, ZooKeeperFiles};
 use otterkeeper_node::node::Inheritance;
 
-use super::{check, stray_data};
+use super::{check, import_once, stray_data};
 use crate::life::Importer;
 use crate::migration::local_files::{Directories, Survey};
 use crate::peer::own_address;
@@ -59,17 +59,25 @@ pub(super) struct Start {
 
 impl Start {
     pub(super) fn check(server: &Setup, intent: &Intent) -> anyhow::Result<Self> {
-        let (mut settings, predecessor) = (settings(server), server.predecessor.clone());
+        let (mut settings, mut predecessor) = (settings(server), server.predecessor.clone());
         // If the directory is unreadable, locking it gives the better message.
         let stored = record::read(&server.data, settings.id).ok().flatten();
         let history = stored.as_ref().and_then(|it| it.history());
         let has_cluster = history.is_some();
+        let spent = import_once::refusal(server).filter(|_| !has_cluster);
+        if spent.is_some() {
+            predecessor.data_dir = None;
+        }
         if let Some(directories) = directories(&predecessor)
             && has_cluster
             && settings.minds_zookeeper_files(intent, history)
         {
-            let fingerprint = directories.fingerprint()?;
-            settings.zookeeper = Some(ZooKeeperFiles {
+            let fingerprint = match directories.fingerprint() {
+                // The service depends on nothing of ZooKeeper's after the import.
+                Err(_) if server.import_once.is_some() => None,
+                read => Some(read?),
+            };
+            settings.zookeeper = fingerprint.map(|fingerprint| ZooKeeperFiles {
                 fingerprint,
                 ..ZooKeeperFiles::default()
             });
@@ -88,7 +96,7 @@ impl Start {
         }
         record::would_fill(&settings, intent, stored).with_context(|| unusable(server))?;
         if !has_cluster {
-            settings.stray_data = stray_data::advice(&server.data);
+            settings.stray_data = spent.or_else(|| stray_data::advice(&server.data));
             settings.is_in_data_dir = server.data.parent().is_some_and(stray_data::is_data_dir);
         }
         Ok(Self {

@@ -15,11 +15,35 @@ impl Settings {
     /// Saves these settings, and each literal secret in a file beside them. Nothing is overwritten.
     /// The file begins with the `evidence`, which says what the check could and could not verify.
     pub(crate) fn save(
-        mut self,
+        self,
         predecessor: &Predecessor,
         evidence: &[String],
         path: &Path,
     ) -> anyhow::Result<()> {
+        let files = self.into_files(predecessor, evidence, path)?;
+        // No file appears unless all can be written, and the settings come last.
+        let mut written = Vec::new();
+        for (path, text) in files {
+            ensure!(
+                !path.exists(),
+                "cannot save {}, which already exists: delete it, or pass another name to --save",
+                path.display()
+            );
+            let mut file = AtomicFile::create(&path)
+                .with_context(|| format!("cannot save {}", path.display()))?;
+            file.file.write_all(text.as_bytes())?;
+            written.push(file);
+        }
+        Ok(written.into_iter().try_for_each(AtomicFile::keep)?)
+    }
+
+    /// The paths and texts of the files to save. The settings come last.
+    pub(super) fn into_files(
+        mut self,
+        predecessor: &Predecessor,
+        evidence: &[String],
+        path: &Path,
+    ) -> anyhow::Result<Vec<(PathBuf, String)>> {
         // Consent is for one start only.
         self.0.remove("allow-incomplete");
         self.0.remove("forget-old-copy");
@@ -67,19 +91,17 @@ impl Settings {
         text += &self.render(|it| !matches!(it.default, Preset::Required));
         text += &self.render(|it| matches!(it.default, Preset::Required));
         files.push((path.to_owned(), text));
-        // No file appears unless all can be written, and the settings come last.
-        let mut written = Vec::new();
-        for (path, text) in files {
-            ensure!(
-                !path.exists(),
-                "cannot save {}, which already exists: delete it, or pass another name to --save",
-                path.display()
-            );
-            let mut file = AtomicFile::create(&path)
-                .with_context(|| format!("cannot save {}", path.display()))?;
-            file.file.write_all(text.as_bytes())?;
-            written.push(file);
-        }
-        Ok(written.into_iter().try_for_each(AtomicFile::keep)?)
+        Ok(files)
+    }
+
+    /// Where [`Self::save`] puts a literal token, which may be a random one that nobody knows.
+    pub(crate) fn token_advice(&self, path: &Path) -> Option<String> {
+        self.given("admin-token")
+            .filter(|it| !it.starts_with('@'))?;
+        let file = path.with_added_extension("admin-token");
+        Some(format!(
+            "administer this member with --admin-token @{}",
+            file.display()
+        ))
     }
 }

@@ -81,6 +81,8 @@ pub struct Setup {
     /// Consent to a first start with doubtful files of ZooKeeper.
     pub(crate) allows_incomplete: bool,
     pub(crate) predecessor: Predecessor,
+    /// The file without which an empty server imports nothing.
+    pub(crate) import_once: Option<PathBuf>,
     /// How long a starting member stays unready while it does not reach the other voters.
     pub(crate) ready_wait: Duration,
     pub(crate) backups: Schedule,
@@ -121,6 +123,7 @@ impl Setup {
             cluster_id: None,
             allows_incomplete: false,
             predecessor: Predecessor::default(),
+            import_once: None,
             ready_wait: Duration::ZERO,
             discovery: Span(0),
             clickhouse_extensions: false,

@@ -28,10 +28,11 @@ const END_BYTES: usize = 1_000;
 const WAY_BACK: &str = "\
 To go back to ZooKeeper:
 1. Stop all clients. If any could still write during this export, export again into an empty directory.
-2. Stop this cluster and every ZooKeeper server. Move the members' data directories away, so that none starts again by mistake.
+2. On every member, run `systemctl disable --now otterkeeper`, or disable whatever else starts it. Move its data directory and its settings aside, so that a later swap works. Stop any ZooKeeper server that still runs.
 3. On every ZooKeeper server, move version-2 out of dataDir and out of dataLogDir. Keep myid.
 4. Copy the exported version-2 into every server's dataDir, and make ZooKeeper's user its owner.
-5. Start ZooKeeper, then the clients.";
+5. Start ZooKeeper with `systemctl enable --now zookeeper`, then the clients.
+The commands are in docs/from-zookeeper.md#back-to-zookeeper.";
 
 /// Save a point-in-time copy of a subtree as JSON Lines, for use with `import`.
 #[derive(clap::Args)]

@@ -14,8 +14,9 @@ use otterkeeper_tests::process::{Process, Signal, free_ports, wait_until, word};
 use otterkeeper_tests::workspace::root;
 
 use crate::repo::documentation::markdown::{Block, Page};
-use crate::repo::documentation::operator::{Machine, NEW, OLD, Operator, host};
+use crate::repo::documentation::operator::{Machine, NEW, OLD, Operator, SETTINGS, host};
 use crate::zookeeper::java::servers;
+use crate::zookeeper::swap::service::install_package;
 
 pub(super) const ZOO_CFG: &str = "/etc/zookeeper/conf/zoo.cfg";
 const RULE: &str = "iptables -I INPUT -p tcp --dport 2181 -j REJECT --reject-with tcp-reset";
@@ -45,11 +46,12 @@ pub(super) struct Machines {
     pub(super) operator: Operator,
 }
 
-/// The blocks of the page that are followed here.
+/// The blocks of the pages that are followed here.
 pub(super) fn runbook() -> impl Iterator<Item = Block> {
-    let page = Page::read(&root().join("docs/from-zookeeper.md")).expect("the page exists");
+    let read = |name| Page::read(&root().join(name)).expect("the page exists");
+    let pages = ["docs/from-zookeeper.md", "docs/mirror.md"].map(read);
     let mark = "tests/zookeeper/java/runbook.rs follows it";
-    let blocks = page.blocks().into_iter();
+    let blocks = pages.into_iter().flat_map(|page| page.blocks());
     blocks.filter(move |block| block.not_run.as_deref() == Some(mark))
 }
 
@@ -119,6 +121,7 @@ impl Machines {
         }
         self.operator
             .install(machine, ZOO_CFG, &(text + &site.keys));
+        install_package(&self.operator.home().join(machine.to_string()));
     }
 
     fn at(&self, machine: Machine, port: u16) -> String {
@@ -167,10 +170,32 @@ impl Machines {
         said
     }
 
+    /// The last step after a mirror, without the page's `chown`: all machines have one user here.
+    pub(super) fn hand_over_to_the_service(&mut self) {
+        for (id, machine) in (1..).zip(NEW) {
+            for line in [
+                "systemctl disable --now otterkeeper",
+                &format!(
+                    "otterkeeper serve --zoo-cfg {ZOO_CFG} --id {id} --check --save {SETTINGS}"
+                ),
+                "mv /var/lib/zookeeper/otterkeeper /var/lib/otterkeeper/data",
+                "systemctl enable --now otterkeeper",
+            ] {
+                self.type_line(machine, line);
+            }
+            self.wait_for_voters();
+        }
+    }
+
     fn type_line(&mut self, machine: Machine, line: &str) -> String {
         match line {
-            "zkServer.sh start" => self.start_zookeeper(machine),
-            "zkServer.sh stop" => {
+            "systemctl enable --now otterkeeper" => {
+                let line = format!("otterkeeper serve --config {SETTINGS}");
+                return self.operator.type_line(machine, &line);
+            }
+            "systemctl disable --now otterkeeper" => self.operator.stop(machine),
+            "systemctl enable --now zookeeper" => self.start_zookeeper(machine),
+            "systemctl disable --now zookeeper" => {
                 let mut said = String::new();
                 // The operator stops ZooKeeper once the take-over has reported.
                 if let Some(mut command) = self.waiting.take() {

@@ -7,9 +7,9 @@ use std::process::Command;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::kdc::{Kdc, REALM};
 
-use super::machines::{Machines, Site, ZOO_CFG};
+use super::machines::{Machines, Site};
 use super::{MIRROR, SWAP, go_back, move_over};
-use crate::repo::documentation::operator::{NEW, OLD};
+use crate::repo::documentation::operator::{NEW, OLD, SETTINGS};
 
 const PASSWORD: &str = "changeit";
 const SERVICE: &str = "zookeeper/localhost";
@@ -106,10 +106,13 @@ fn move_securely(section: &str, site: Site, credentials: &Credentials) {
     let mut java = jaas("Client", "ann");
     java.extend(properties.iter().map(|it| format!("-Dzookeeper.{it}")));
     let outcome = move_over(&mut machines, section, &java);
+    if section == MIRROR {
+        machines.hand_over_to_the_service();
+    }
     // Clients must log in, so the manual asks for an administrator.
     let first = if section == MIRROR { NEW[0] } else { OLD[0] };
     let token = format!("@{}", credentials.path("token"));
-    let serve = format!("otterkeeper serve --zoo-cfg {ZOO_CFG} --id 1 --admin-token {token}");
+    let serve = format!("otterkeeper serve --config {SETTINGS} --admin-token {token}");
     machines.operator.stop(first);
     machines.operator.type_line(first, &serve);
     machines

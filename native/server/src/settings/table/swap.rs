@@ -44,6 +44,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "import-once",
+        placeholder: "FILE",
+        default: Preset::Off,
+        purpose: "File that permits the import. The server deletes it when it joins a cluster. \
+                  Once it is gone, an empty server neither imports nor founds a cluster.",
+        caution: "Without this setting, servers that all lose their data import ZooKeeper's old \
+                  files again.",
+        value: Value::Path(|server, path| server.import_once = Some(path)),
+    },
+    Setting {
         name: "zookeeper-require",
         placeholder: "WORD",
         default: Preset::Off,

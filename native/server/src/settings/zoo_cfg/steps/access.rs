@@ -125,7 +125,8 @@ pub(in crate::settings::zoo_cfg) fn guard_administration(draft: &mut Draft, caus
     match RandomId::draw() {
         Ok(unknown) => {
             draft.set("admin-token", unknown);
-            let why = "protects the member port, so administration is disabled until you set --admin-token";
+            let why = "protects the member port, so administration is disabled until you set --admin-token, \
+                       or use the random one that --save writes beside the settings";
             draft.note(cause, why);
         }
         Err(error) => draft.refuse(cause, format_args!("needs --admin-token: {error}")),
