@@ -31,6 +31,23 @@ pub(crate) fn lower_priority() {
     let _ = rustix::process::setpriority_process(None, 10);
 }
 
+/// The IDs of a user and a group.
+#[derive(Clone, Copy)]
+pub(crate) struct Owner {
+    pub(crate) user: u32,
+    pub(crate) group: u32,
+}
+
+impl Owner {
+    pub(crate) fn of(path: &Path) -> Option<Self> {
+        let metadata = path.metadata().ok()?;
+        Some(Self {
+            user: metadata.uid(),
+            group: metadata.gid(),
+        })
+    }
+}
+
 /// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the
 /// server can use the files that it creates there.
 pub fn become_owner_of(path: &Path) -> io::Result<()> {

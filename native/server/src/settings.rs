@@ -129,12 +129,12 @@ impl Settings {
                     let items: Vec<String> = values.iter().map(quoted).collect();
                     format!("[{}]", items.join(", "))
                 }
-                Value::Size(..) if values.concat().parse::<u64>().is_err() => {
-                    quoted(values.first()?)
-                }
-                Value::Number(..) | Value::Size(..) | Value::Switch(_) | Value::Flag(_) => {
-                    values.concat()
-                }
+                // TOML has no leading zeros, and no integers of 64 unsigned bits.
+                Value::Number(..) | Value::Size(..) => match values.concat().parse::<i64>() {
+                    Ok(number) => number.to_string(),
+                    Err(_) => quoted(values.first()?),
+                },
+                Value::Switch(_) | Value::Flag(_) => values.concat(),
                 Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => {
                     quoted(values.first()?)
                 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
+use nix::unistd::geteuid;
 use otterkeeper_node::lifecycle::Intent;
 
 use super::preview::{Preview, describe};
@@ -11,6 +12,7 @@ use super::{Launch, check};
 use crate::migration::follower::Follower;
 use crate::migration::live_process;
 use crate::migration::probe::Served;
+use crate::os::Owner;
 use crate::settings::control::StatusPort;
 use crate::settings::losses::{self, Loss};
 use crate::settings::{Running, Settings, Surroundings, ZooCfg};
@@ -87,7 +89,10 @@ impl Review {
         }
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
-            settings.clone().save(&predecessor, &lines, path)?;
+            // The server will run as ZooKeeper's user, who could not read a private file of root.
+            let owner = predecessor.data_dir.as_deref().and_then(Owner::of);
+            let owner = owner.filter(|_| geteuid().is_root());
+            settings.clone().save(&predecessor, &lines, path, owner)?;
             lines.push(format!(
                 "saved: start with `otterkeeper serve --config {}`",
                 path.display()

@@ -1,12 +1,14 @@
 //! Writes checked settings to a file from which the server starts without `zoo.cfg`.
 
 use std::io::Write;
+use std::os::unix::fs::fchown;
 use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{Context, ensure};
 
 use super::setting::{Preset, Value};
-use super::{Predecessor, SETTINGS, Settings};
+use super::{Predecessor, SETTINGS, Settings, parse};
+use crate::os::Owner;
 use crate::os::atomic_file::AtomicFile;
 
 const HEADER: &str = "# Saved by `otterkeeper serve --check`. Check it again after an edit.\n";
@@ -14,11 +16,13 @@ const HEADER: &str = "# Saved by `otterkeeper serve --check`. Check it again aft
 impl Settings {
     /// Saves these settings, and each literal secret in a file beside them. Nothing is overwritten.
     /// The file begins with the `evidence`, which says what the check could and could not verify.
+    /// With an `owner`, the files belong to that user instead of the caller.
     pub(crate) fn save(
         mut self,
         predecessor: &Predecessor,
         evidence: &[String],
         path: &Path,
+        owner: Option<Owner>,
     ) -> anyhow::Result<()> {
         // Consent is for one start only.
         self.0.remove("allow-incomplete");
@@ -31,6 +35,12 @@ impl Settings {
                 continue;
             };
             let name = setting.name;
+            ensure!(
+                !matches!(setting.value, Value::Number(..))
+                    || values.concat().parse::<i64>().is_ok(),
+                "--{name} cannot be saved: a number in TOML is at most {}",
+                i64::MAX
+            );
             if setting.is_secret() {
                 let literals = Vec::from_iter(values.extract_if(.., |it| !it.starts_with('@')));
                 ensure!(
@@ -66,6 +76,8 @@ impl Settings {
         // The required settings come last, so a truncated copy cannot start without its protection.
         text += &self.render(|it| !matches!(it.default, Preset::Required));
         text += &self.render(|it| matches!(it.default, Preset::Required));
+        // Otherwise the start would be the first to fail, after ZooKeeper has stopped.
+        parse(&text).context("the settings cannot be saved")?;
         files.push((path.to_owned(), text));
         // No file appears unless all can be written, and the settings come last.
         let mut written = Vec::new();
@@ -77,6 +89,10 @@ impl Settings {
             );
             let mut file = AtomicFile::create(&path)
                 .with_context(|| format!("cannot save {}", path.display()))?;
+            if let Some(Owner { user, group }) = owner {
+                fchown(&file.file, Some(user), Some(group))
+                    .with_context(|| format!("cannot give {} to user {user}", path.display()))?;
+            }
             file.file.write_all(text.as_bytes())?;
             written.push(file);
         }
