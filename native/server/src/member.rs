@@ -9,6 +9,7 @@ pub mod mirror;
 mod ports;
 mod preview;
 pub mod review;
+mod same_server;
 mod scrubber;
 mod start;
 mod stop;

@@ -71,6 +71,12 @@ fn leave_groups() -> nix::Result<()> {
     return nix::errno::Errno::result(unsafe { libc::setgroups(0, core::ptr::null()) }).map(drop);
 }
 
+/// Whether both paths lead to one file or directory that exists.
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
+    let inode = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
+    inode(one).is_some() && inode(one) == inode(other)
+}
+
 /// The context of an error in reading a file or a directory.
 pub(crate) fn unreadable(path: &Path) -> String {
     format!("{} cannot be read", path.display())

@@ -4,6 +4,7 @@
 //! directory, and every mistake is reported at once.
 
 mod client_ports;
+mod http_port;
 pub(crate) mod losses;
 mod predecessor;
 mod properties;
@@ -39,7 +40,7 @@ pub use self::zoo_cfg::ZooCfg;
 pub(crate) use self::zoo_cfg::ZooServer;
 #[doc(hidden)]
 pub use self::zoo_cfg::control;
-pub(crate) use self::zoo_cfg::{QuorumTls, Running};
+pub(crate) use self::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 #[allow(deprecated)]

@@ -8,17 +8,24 @@ use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 
 use super::start::Start;
-use crate::migration::probe::{Served, served};
+use crate::migration::probe::{self, Served, served};
+use crate::os::address::port_of;
 use crate::security::ClientCertificates;
-use crate::settings::Setup;
+use crate::settings::{Running, Setup};
 use crate::storage::identity::Identity;
 
 /// How many znodes two counts of the same tree can differ by, because versions have different
 /// system znodes.
 const SYSTEM_ZNODES: u64 = 4;
 
+/// How long the server gets to finish the writes that are in flight.
+const PAUSE: Duration = Duration::from_millis(500);
+
 const LONGER_SESSIONS: &str = "a dead client's session and ephemeral znodes last a third longer \
     than its timeout; if that matters, as for BookKeeper, set session-max-ms to 70 % of it";
+
+const WAY_BACK_FROM_3_4: &str = "the way back needs ZooKeeper 3.5 or later, because 3.4 is not \
+    promised to read what `otterkeeper export` writes";
 
 #[derive(Default)]
 pub(super) struct Preview {
@@ -26,8 +33,6 @@ pub(super) struct Preview {
     pub(super) differences: Vec<String>,
     /// What does not affect this deployment.
     pub(super) details: Vec<String>,
-    /// Whether this start takes the place of a ZooKeeper server.
-    pub(super) is_swap: bool,
     /// ZooKeeper's answer to `srvr`, if the files match it.
     pub(super) confirmed: Option<Served>,
     /// How far the files go.
@@ -37,7 +42,12 @@ pub(super) struct Preview {
 }
 
 impl Preview {
-    pub(super) fn new(server: &Setup, mut start: Start) -> anyhow::Result<Self> {
+    pub(super) fn new(
+        server: &Setup,
+        mut start: Start,
+        running: Option<&Running>,
+    ) -> anyhow::Result<Self> {
+        let is_swap = start.is_swap();
         let mut preview = Self::default();
         preview.plan = data(server, &mut start, &mut preview)?;
         preview.plan.extend([
@@ -50,8 +60,12 @@ impl Preview {
         ]);
         let old = start.predecessor;
         let (mut major, mut minor) = (old.differences, old.minor_differences);
-        if preview.is_swap {
+        if is_swap {
             major.insert(0, LONGER_SESSIONS.into());
+            major.extend(running.and_then(|it| closing_ports(server, it)));
+            if let Some([3, ..5, _]) = old.clients.as_deref().and_then(probe::version) {
+                preview.plan.push(WAY_BACK_FROM_3_4.into());
+            }
         }
         if old.ignores_quotas {
             let list = if preview.has_hard_quotas {
@@ -93,10 +107,12 @@ fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Res
             "will start empty, and wait to be added to a cluster".into(),
         ]);
     }
+    let clients = start.predecessor.clients.clone();
+    let ask = || clients.as_deref().and_then(served);
     let mut retries = 3;
     loop {
-        // Asking first means that complete files cannot be behind the answer.
-        let answer = start.predecessor.clients.as_deref().and_then(served);
+        // The server's own files cannot be behind its first answer, or ahead of a later one.
+        let before = ask();
         let Some(survey) = start.survey(server)? else {
             return match &start.settings.stray_data {
                 None => Ok(vec!["will start empty".into()]),
@@ -107,19 +123,27 @@ fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Res
         if let Report::Unknown(why) = &survey.report {
             bail!("ZooKeeper's data cannot be imported: {why}");
         }
-        preview.is_swap = true;
-        match answer {
+        let is_observer = start.predecessor.observers.contains_key(&server.node.id);
+        let mut after = ask().or(before);
+        if after.is_some_and(|it| it.zxid < survey.state.zxid) {
+            // A busy server logs a write before it is committed.
+            std::thread::sleep(PAUSE);
+            after = ask().or(after);
+        }
+        match before.or(after).zip(after) {
             None => {}
-            Some(it) if agrees(survey.state, it) => preview.confirmed = answer,
+            Some((first, last)) if agrees(survey.state, first, last) => {
+                preview.confirmed = Some(first);
+            }
             // With syncEnabled=false, an observer logs nothing.
-            Some(it) if start.predecessor.observers.contains_key(&server.node.id) => {
+            Some((_, it)) if is_observer && survey.state.zxid <= it.zxid => {
                 return Ok(vec![format!(
                     "will get its data from the voters: this observer has {}, but its files have {}",
                     describe(it),
                     describe(survey.state)
                 )]);
             }
-            Some(it) if retries == 0 => bail!(
+            Some((_, it)) if retries == 0 => bail!(
                 "the running ZooKeeper has {}, but the files have {}: check dataDir and \
                  dataLogDir, or repeat this when fewer znodes are changing",
                 describe(it),
@@ -129,12 +153,12 @@ fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Res
             // a lot.
             Some(_) => {
                 retries -= 1;
-                std::thread::sleep(Duration::from_millis(500));
+                std::thread::sleep(PAUSE);
                 continue;
             }
         }
         // A transaction that is only logged may still be dropped.
-        preview.zxid = survey.state.zxid.min(answer.map_or(u64::MAX, |it| it.zxid));
+        preview.zxid = survey.state.zxid.min(before.map_or(u64::MAX, |it| it.zxid));
         (preview.config_acl, preview.has_hard_quotas) = (survey.config_acl, survey.has_hard_quotas);
         if server.members.len() > 1 {
             preview.details.push(
@@ -151,20 +175,36 @@ pub(super) fn describe(Served { zxid, znodes }: Served) -> String {
     format!("{znodes} znodes as of zxid {zxid:#x}")
 }
 
-fn agrees(files: Served, answer: Served) -> bool {
+/// Whether the files fit what the server answered before and after they were read.
+fn agrees(files: Served, before: Served, after: Served) -> bool {
     // A new epoch has a zxid before it has a transaction.
-    let is_behind = files.zxid < answer.zxid && answer.zxid as u32 != 0;
+    let is_behind = files.zxid < before.zxid && before.zxid as u32 != 0;
     // Later transactions change the count, and one of them can change many znodes.
-    let later = u64::from(files.zxid.saturating_sub(answer.zxid) as u32);
+    let later = u64::from(files.zxid.saturating_sub(before.zxid) as u32);
     let drift = if later > 0 {
-        later + answer.znodes / 10
+        later + before.znodes / 10
     } else {
         0
     };
-    !is_behind && files.znodes.abs_diff(answer.znodes) <= SYSTEM_ZNODES + drift
+    let has_count = files.znodes.abs_diff(before.znodes) <= SYSTEM_ZNODES + drift;
+    !is_behind && files.zxid <= after.zxid && has_count
 }
 
-fn addresses(server: &Setup) -> impl Iterator<Item = String> {
+/// Every fixed port of the process that the plan does not open.
+fn closing_ports(server: &Setup, running: &Running) -> Option<String> {
+    let mut closing = running.fixed_ports();
+    for port in ports(server).filter_map(|(_, address, _)| port_of(address)) {
+        closing.remove(&port);
+    }
+    let names = Vec::from_iter(closing.iter().map(|(port, purpose)| match purpose {
+        Some(purpose) => format!("{port} ({purpose})"),
+        None => port.to_string(),
+    }));
+    (!names.is_empty()).then(|| format!("these ports will close: {}", names.join(", ")))
+}
+
+/// The setting, the address and the purpose of each port of the plan.
+fn ports(server: &Setup) -> impl Iterator<Item = (&'static str, &String, &'static str)> {
     let ports = [
         (
             "zk-listen",
@@ -189,13 +229,18 @@ fn addresses(server: &Setup) -> impl Iterator<Item = String> {
             "administrators",
         ),
     ];
-    ports.into_iter().filter_map(|(setting, address, purpose)| {
+    let ports = ports.into_iter();
+    ports.filter_map(|(setting, address, purpose)| Some((setting, address?, purpose)))
+}
+
+fn addresses(server: &Setup) -> impl Iterator<Item = String> {
+    ports(server).map(|(setting, address, purpose)| {
         let families = if server.predecessor.dual_stack.contains(&setting) {
             " (IPv4 and IPv6)"
         } else {
             ""
         };
-        Some(format!("{}{families} for {purpose}", address?))
+        format!("{address}{families} for {purpose}")
     })
 }
 
@@ -269,7 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_must_reach_the_answer_and_have_about_its_count() {
+    fn files_must_lie_between_the_answers_and_have_about_their_count() {
         let state = |zxid, znodes| Served { zxid, znodes };
         let files = state(0x1_0000_0064, 44);
         for (answer, expected) in [
@@ -281,7 +326,15 @@ mod tests {
             (state(0x3_0000_0000, 64), false),
             (state(0x3_0000_0001, 44), false),
         ] {
-            assert_eq!(agrees(files, answer), expected, "{}", describe(answer));
+            let after = state(answer.zxid.max(files.zxid), 44);
+            assert_eq!(
+                agrees(files, answer, after),
+                expected,
+                "{}",
+                describe(answer)
+            );
         }
+        let idle = state(0x1_0000_0050, 44);
+        assert!(!agrees(files, idle, idle));
     }
 }

@@ -8,16 +8,16 @@ use otterkeeper_node::lifecycle::Intent;
 
 use super::preview::{Preview, describe};
 use super::start::Start;
-use super::{Launch, check};
+use super::{Launch, check, same_server};
 use crate::migration::follower::Follower;
 use crate::migration::live_process;
 use crate::migration::probe::Served;
-use crate::os::Owner;
+use crate::os::{Owner, is_same_file};
 use crate::settings::control::StatusPort;
 use crate::settings::losses::{self, Loss};
-use crate::settings::{Running, Settings, Surroundings, ZooCfg};
+use crate::settings::{NO_ADMINISTRATOR, Running, Settings, Surroundings, ZooCfg};
 
-const VERDICT_LINES: usize = 15;
+const INVISIBLE: &str = "no ZooKeeper process is visible. Run this beside it, as its user";
 
 /// The options of the check.
 #[derive(clap::Args, Clone)]
@@ -33,6 +33,10 @@ pub struct Review {
         value_delimiter = ','
     )]
     accept_loss: Vec<String>,
+    /// With --check: pass although ZooKeeper's process cannot be read, or its argument or JAAS file
+    /// has changed since it started.
+    #[arg(long, requires = "check")]
+    accept_unverified: bool,
     /// With --check: also print minor differences, and the keys that have no effect.
     #[arg(long, requires = "check")]
     verbose: bool,
@@ -52,63 +56,93 @@ impl Review {
             self.save.is_none() || intent == Intent::Serve,
             "a mirror has no --save"
         );
-        let running = match zoo_cfg {
-            _ if intent != Intent::Serve => None,
-            Some(path) => Some(live_process::find(zoo_cfg, StatusPort::read(path, around)?)),
-            None => given
-                .given("zookeeper-data-dir")
-                .map(|_| live_process::find(None, StatusPort::of(given))),
-        };
-        // Only a saved file can bring the flags of the process to the start.
-        let cfg = match (zoo_cfg, &running) {
-            (Some(path), Some(Ok(it))) if self.save.is_some() => {
-                ZooCfg::observed(path, around, it)?
+        let found = match zoo_cfg {
+            _ if intent != Intent::Serve => Ok(None),
+            Some(path) => live_process::find(zoo_cfg, StatusPort::read(path, around)?),
+            None if given.given("zookeeper-data-dir").is_some() => {
+                live_process::find(None, StatusPort::of(given))
             }
+            None => Ok(None),
+        };
+        let running = found.as_ref().ok().and_then(Option::as_ref);
+        // Only a saved file can bring the flags of the process to the start.
+        let cfg = match (zoo_cfg, running) {
+            (Some(path), Some(it)) if self.save.is_some() => ZooCfg::observed(path, around, it)?,
             (Some(path), _) => ZooCfg::read(path, around)?,
             (None, _) => ZooCfg::default(),
         };
-        let settings = given.clone().over_zoo_cfg(&cfg);
+        let mut settings = given.clone().over_zoo_cfg(&cfg);
+        if self.save.is_some() && given.given("listen").is_none() {
+            settings.fix_http_port()?;
+        }
         let launch = Launch::new(settings.clone(), cfg, follower)?;
         let (server, mut predecessor) = (&launch.server, launch.server.predecessor.clone());
         let warnings = check::files(server)?;
         let start = Start::check(server, &intent)?;
+        let is_swap = intent == Intent::Serve && start.is_swap();
+        if is_swap {
+            same_server::check(server, running, around.ignored)?;
+            self.accept_doubts(&found)?;
+        }
         let mut preview = Preview::default();
         if intent == Intent::Serve {
-            preview = Preview::new(server, start)?;
+            preview = Preview::new(server, start, running)?;
         }
 
         let mut lines = Vec::new();
-        match running.filter(|_| preview.is_swap) {
-            Some(Ok(running)) => {
-                let accepted = self.accept(losses::find(&running, around, &settings, server)?)?;
-                lines.push(evidence(&running, preview.confirmed));
+        match &found {
+            _ if !is_swap => {}
+            Ok(Some(running)) => {
+                let accepted = self.accept(losses::find(running, around, &settings, server)?)?;
+                lines.extend(evidence(running, zoo_cfg, preview.confirmed));
                 lines.extend(accepted);
             }
-            Some(Err(why)) => lines.extend(unverified(&why, preview.confirmed)),
-            None => {}
+            Ok(None) => lines.extend(unverified(INVISIBLE, preview.confirmed)),
+            Err(why) => lines.extend(unverified(why, preview.confirmed)),
         }
+        let mut notes = launch.notes;
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
             // The server will run as ZooKeeper's user, who could not read a private file of root.
-            let owner = predecessor.data_dir.as_deref().and_then(Owner::of);
+            let owner = running.map(|it| it.process.owner);
+            let owner = owner.or_else(|| Owner::of(predecessor.data_dir.as_ref()?));
             let owner = owner.filter(|_| geteuid().is_root());
-            settings.clone().save(&predecessor, &lines, path, owner)?;
+            let evidence = Vec::from_iter(lines.iter().map(|it| escape(it)));
+            settings
+                .clone()
+                .save(&predecessor, &evidence, path, owner)?;
+            let path = path.display();
             lines.push(format!(
-                "saved: start with `otterkeeper serve --config {}`",
-                path.display()
+                "saved: start with `otterkeeper serve --config {path}`"
             ));
+            // Saving has put the random token where administrators can read it.
+            if let Some(note) = notes.iter_mut().find(|it| it.ends_with(NO_ADMINISTRATOR)) {
+                *note = format!("administrators must pass --admin-token @{path}.admin-token");
+            }
         }
-        lines.extend([preview.plan, warnings, launch.notes, preview.differences].concat());
+        lines.extend([preview.plan, warnings, notes, preview.differences].concat());
         if self.verbose {
             lines.extend([preview.details, launch.unused_keys].concat());
-        } else if lines.len() > VERDICT_LINES {
-            let more = lines.split_off(VERDICT_LINES - 1).len();
-            lines.push(format!(
-                "{more} more points affect this deployment: see --verbose"
-            ));
         }
-        let comments = lines.iter().map(|line| format!("# {line}\n"));
+        let comments = lines.iter().map(|line| format!("# {}\n", escape(line)));
         Ok(comments.chain([settings.to_toml()]).collect())
+    }
+
+    /// Fails if a process was found whose settings are uncertain, unless the operator accepts that.
+    fn accept_doubts(&self, found: &Result<Option<Running>, String>) -> anyhow::Result<()> {
+        let doubts = match found {
+            Ok(Some(running)) => &running.doubts[..],
+            Ok(None) => &[],
+            Err(why) => core::slice::from_ref(why),
+        };
+        ensure!(
+            doubts.is_empty() || self.accept_unverified,
+            "the running ZooKeeper may have other settings than the plan, such as a demand for a \
+             login:\n  {}\nRun the check as its user, and restart ZooKeeper if its files have \
+             changed. To go ahead anyway, pass --accept-unverified",
+            doubts.join("\n  ")
+        );
+        Ok(())
     }
 
     /// Fails unless the operator has accepted every loss.
@@ -133,32 +167,57 @@ impl Review {
     }
 }
 
-fn evidence(running: &Running, confirmed: Option<Served>) -> String {
+fn evidence(running: &Running, zoo_cfg: Option<&Path>, confirmed: Option<Served>) -> Vec<String> {
     let mut process = format!("process {}", running.process.pid);
     if let Some([major, minor, patch]) = running.version {
         process += &format!(", version {major}.{minor}.{patch}");
     }
-    if running.is_file_newer() {
+    if zoo_cfg.is_some_and(|it| !is_same_file(it, &running.file)) {
+        process += &format!(", started with {}", running.name);
+    }
+    if running.process.predates(&running.file) {
         process += "; not verified: the keys that it read before its file was last edited";
     }
-    match confirmed {
-        Some(it) => format!("the running ZooKeeper agrees: {} ({process})", describe(it)),
+    let mut lines = vec![match confirmed.map(describe) {
+        Some(state) if running.doubts.is_empty() => {
+            format!("the running ZooKeeper agrees: {state} ({process})")
+        }
+        Some(state) => format!("the files match the running ZooKeeper's {state} ({process})"),
         None => format!(
-            "ZooKeeper's flags and ports were compared ({process}), but it does not answer \
-             `srvr`, so these may not be its files"
+            "ZooKeeper's flags, ports, members and directories were compared ({process}), but it \
+             does not answer `srvr`, so its files may be incomplete"
         ),
-    }
+    }];
+    lines.extend(
+        running
+            .doubts
+            .iter()
+            .map(|it| format!("not verified: {it}")),
+    );
+    lines
 }
 
 fn unverified(why: &str, confirmed: Option<Served>) -> [String; 2] {
     [
         format!(
-            "not verified: ZooKeeper's flags, version, ports and four-letter words, because \
-             {why}. Run this beside it, as its user"
+            "not verified: ZooKeeper's members, directories, flags, ports and four-letter words, \
+             because {why}"
         ),
         match confirmed {
             Some(it) => format!("the files match the running ZooKeeper's {}", describe(it)),
             None => "ZooKeeper does not answer `srvr`, so these may not be its files".into(),
         },
     ]
+}
+
+/// Keeps a name from the data from ending its comment, or from controlling a terminal.
+fn escape(line: &str) -> String {
+    let escaped = line.chars().map(|letter| {
+        if letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {
+            letter.escape_default().to_string()
+        } else {
+            letter.to_string()
+        }
+    });
+    escaped.collect()
 }

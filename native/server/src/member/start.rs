@@ -100,12 +100,22 @@ impl Start {
         })
     }
 
+    fn takes_part(&self) -> bool {
+        let is_observer = self.predecessor.observers.contains_key(&self.settings.id);
+        !self.has_cluster && (!self.settings.joins || is_observer)
+    }
+
+    /// Whether this start takes the place of a ZooKeeper server.
+    pub(super) fn is_swap(&self) -> bool {
+        let settings = &self.settings;
+        let waits = settings.joins && !settings.is_learner || settings.cluster_id.is_some();
+        self.takes_part() && !waits && self.predecessor.data_dir.is_some()
+    }
+
     /// Reads ZooKeeper's files if the server has no cluster. That can take long, so it comes before
     /// the ports are opened: clients are then refused at once, and try another server.
     pub(super) fn survey(&mut self, server: &Setup) -> anyhow::Result<Option<Survey>> {
-        let is_observer = self.predecessor.observers.contains_key(&self.settings.id);
-        let takes_part = !self.has_cluster && (!self.settings.joins || is_observer);
-        let Some(directories) = directories(&self.predecessor).filter(|_| takes_part) else {
+        let Some(directories) = directories(&self.predecessor).filter(|_| self.takes_part()) else {
             return Ok(None);
         };
         check::member_certificate(server)?;

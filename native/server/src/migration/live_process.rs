@@ -1,22 +1,25 @@
 //! Finds the ZooKeeper process that a swap would replace, and asks it harmless questions.
 
-use std::fs;
-use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::probe::{answer, resolve};
-use crate::os::java_process::JavaProcess;
+use super::probe::{answer, resolve, version};
+use crate::os::is_same_file;
+use crate::os::java_process::{Hidden, JavaProcess};
 use crate::settings::Running;
 use crate::settings::control::StatusPort;
 
 /// The words that are cheap and reset nothing.
 const PROBED_WORDS: [&str; 7] = ["conf", "envi", "isro", "mntr", "ruok", "stat", "wchs"];
 
-/// The process that has this client port, or else the one that was started with this file.
+/// The process that has this client port, or else the one that was started with this file. `None`
+/// if no such process is visible.
 ///
 /// # Errors
-/// Why it cannot be observed.
-pub(crate) fn find(zoo_cfg: Option<&Path>, port: Option<StatusPort>) -> Result<Running, String> {
+/// Why the process that was found cannot be read.
+pub(crate) fn find(
+    zoo_cfg: Option<&Path>,
+    port: Option<StatusPort>,
+) -> Result<Option<Running>, String> {
     let address = port.as_ref().map(StatusPort::address);
     let wanted = address.as_deref().map(resolve).unwrap_or_default();
     let has_port = |process: &JavaProcess| {
@@ -27,56 +30,35 @@ pub(crate) fn find(zoo_cfg: Option<&Path>, port: Option<StatusPort>) -> Result<R
                 .any(|it| it.port() == socket.port() && (ip.is_unspecified() || ip == it.ip()))
         })
     };
+    let is_given = |file: &Path| zoo_cfg.is_some_and(|it| is_same_file(file, it));
     let has_file = |process: &JavaProcess| {
-        let both = settings_file(process).zip(zoo_cfg);
-        both.is_some_and(|(theirs, ours)| is_same_file(&theirs, ours))
+        Running::settings_file(process).is_some_and(|it| is_given(&process.resolve(&it)))
     };
-    let mut all = JavaProcess::all();
+    let (mut all, hidden) = JavaProcess::all();
     let with_port = all.iter().position(has_port);
-    let index = with_port
-        .or_else(|| all.iter().position(has_file))
-        .ok_or("no ZooKeeper process is visible")?;
-    let process = all.swap_remove(index);
-    let file = match zoo_cfg {
-        Some(path) if has_file(&process) => Some(path.to_owned()),
-        _ => settings_file(&process),
+    let Some(index) = with_port.or_else(|| all.iter().position(has_file)) else {
+        let names_file = |process: &&Hidden| {
+            let last = process.arguments.last().map(Path::new);
+            last.is_some_and(|it| it.is_absolute() && is_given(it))
+        };
+        return match hidden.iter().find(names_file) {
+            Some(Hidden { pid, .. }) => Err(format!(
+                "process {pid} can be read only by its own user or by root"
+            )),
+            None => Ok(None),
+        };
     };
-    let file = file.ok_or_else(|| format!("process {} names no settings file", process.pid))?;
-    let mut running = Running::new(process, file)?;
-    if let Some(address) = address
-        && with_port.is_some()
-        && port.is_some_and(|it| !it.is_secure)
-    {
-        // Unlike `srvr`, `envi` works without a quorum.
-        running.version = [("srvr", "version: "), ("envi", "zookeeper.version=")]
-            .into_iter()
-            .find_map(|(word, label)| version(answer(&address, word)?.split_once(label)?.1));
-        running
-            .words
-            .extend(PROBED_WORDS.into_iter().filter(|word| {
-                answer(&address, word)
-                    .is_some_and(|it| !it.is_empty() && !it.contains("not executed"))
-            }));
+    let address = address.filter(|_| with_port.is_some() && port.is_some_and(|it| !it.is_secure));
+    let ask = |word| answer(address.as_deref()?, word);
+    let mut running = Running::new(all.swap_remove(index), &ask("conf").unwrap_or_default())?;
+    if let Some(path) = zoo_cfg.filter(|_| is_given(&running.file)) {
+        running.file = path.to_owned();
     }
-    Ok(running)
-}
-
-/// Every launcher passes it as the last argument.
-fn settings_file(process: &JavaProcess) -> Option<PathBuf> {
-    let last = process
-        .arguments
-        .last()
-        .filter(|it| !it.ends_with(".jar"))?;
-    Some(process.resolve(last)).filter(|it| it.is_file())
-}
-
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    let inode = |path: &Path| fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
-    inode(one).is_some() && inode(one) == inode(other)
-}
-
-fn version(text: &str) -> Option<[u32; 3]> {
-    let mut parts = text.split(|it: char| !it.is_ascii_digit());
-    let mut next = || parts.next()?.parse().ok();
-    Some([next()?, next()?, next()?])
+    running.version = address.as_deref().and_then(version);
+    running.words.extend(
+        PROBED_WORDS.into_iter().filter(|word| {
+            ask(word).is_some_and(|it| !it.is_empty() && !it.contains("not executed"))
+        }),
+    );
+    Ok(Some(running))
 }

@@ -72,6 +72,25 @@ pub(crate) fn served(address: &str) -> Option<Served> {
     })
 }
 
+/// The server's part in its ensemble, such as `leader` or `standalone`.
+pub(crate) fn mode(address: &str) -> Option<String> {
+    let answer = answer(address, "srvr")?;
+    let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
+    mode.map(str::to_owned)
+}
+
+pub(crate) fn version(address: &str) -> Option<[u32; 3]> {
+    // Unlike `srvr`, `envi` works without a quorum.
+    let labels = [("srvr", "version: "), ("envi", "zookeeper.version=")];
+    labels.into_iter().find_map(|(word, label)| {
+        let answer = answer(address, word)?;
+        let (_, text) = answer.split_once(label)?;
+        let mut parts = text.split(|it: char| !it.is_ascii_digit());
+        let mut next = || parts.next()?.parse().ok();
+        Some([next()?, next()?, next()?])
+    })
+}
+
 fn ask(mut stream: TcpStream, word: &[u8], timeout: Duration) -> Option<String> {
     stream.set_read_timeout(Some(timeout)).ok()?;
     stream.write_all(word).ok()?;

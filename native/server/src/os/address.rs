@@ -42,6 +42,11 @@ pub fn host_of(address: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }
 
+/// The port of HOST:PORT.
+pub(crate) fn port_of(address: &str) -> Option<u16> {
+    address.rsplit_once(':')?.1.parse().ok()
+}
+
 /// Whether the host stands for all addresses of a machine, so that nothing can connect to it from elsewhere.
 pub(crate) fn is_any(address: &str) -> bool {
     let host = host_of(address).parse::<IpAddr>();

@@ -1,76 +1,72 @@
-//! The Java processes of this machine that listen on a port. Only Linux reveals them, and only to
+//! The Java processes of this machine. Only Linux reveals them, and all but their arguments only to
 //! their own user or to root.
 
+#[cfg(target_os = "linux")]
+mod linux;
+
 use core::net::SocketAddr;
+use core::ops::RangeInclusive;
 use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
+
+use super::Owner;
 
 /// It does not implement `Debug`, because arguments and variables may hold secrets.
 #[cfg_attr(not(target_os = "linux"), allow(dead_code))]
 pub(crate) struct JavaProcess {
     pub(crate) pid: i32,
+    pub(crate) owner: Owner,
     pub(crate) arguments: Vec<String>,
     pub(crate) variables: BTreeMap<String, String>,
+    /// Its working directory, as it names it.
+    pub(crate) directory: PathBuf,
     pub(crate) sockets: Vec<SocketAddr>,
-    pub(crate) started: SystemTime,
+    /// The ports from which the system chooses for a socket that asks for any.
+    pub(crate) ephemeral_ports: RangeInclusive<u16>,
+    started: SystemTime,
+}
+
+/// A Java process that shows nothing but its arguments.
+#[cfg_attr(not(target_os = "linux"), allow(dead_code))]
+pub(crate) struct Hidden {
+    pub(crate) pid: i32,
+    pub(crate) arguments: Vec<String>,
 }
 
 impl JavaProcess {
-    #[cfg(not(target_os = "linux"))]
-    pub(crate) fn all() -> Vec<Self> {
-        Vec::new()
+    /// Those that listen on a port, and those that may.
+    pub(crate) fn all() -> (Vec<Self>, Vec<Hidden>) {
+        #[cfg(target_os = "linux")]
+        return linux::all();
+        #[cfg(not(target_os = "linux"))]
+        return (Vec::new(), Vec::new());
     }
 
-    #[cfg(target_os = "linux")]
-    pub(crate) fn all() -> Vec<Self> {
-        use core::time::Duration;
-        use std::ffi::OsString;
-
-        use procfs::net::{TcpState, tcp, tcp6};
-        use procfs::process::{FDTarget, Process, all_processes};
-
-        let listening: BTreeMap<_, _> = [tcp(), tcp6()]
-            .into_iter()
-            .flatten()
-            .flatten()
-            .filter(|it| it.state == TcpState::Listen)
-            .map(|it| (it.inode, it.local_address))
-            .collect();
-        let read = |process: Process| {
-            let arguments = process.cmdline().ok()?;
-            if !Path::new(arguments.first()?).ends_with("java") {
-                return None;
-            }
-            let files = process.fd().ok()?.flatten();
-            let sockets = Vec::from_iter(files.filter_map(|file| match file.target {
-                FDTarget::Socket(inode) => listening.get(&inode).copied(),
-                _ => None,
-            }));
-            let text = |text: OsString| text.to_string_lossy().into_owned();
-            let variables = process.environ().ok()?.into_iter();
-            let uptime = process.stat().ok()?.starttime / procfs::ticks_per_second();
-            // Both parts were rounded down.
-            let started = Duration::from_secs(procfs::boot_time_secs().ok()? + uptime + 2);
-            (!sockets.is_empty()).then(|| Self {
-                pid: process.pid,
-                arguments,
-                variables: variables.map(|(key, it)| (text(key), text(it))).collect(),
-                sockets,
-                started: SystemTime::UNIX_EPOCH + started,
-            })
-        };
-        let all = all_processes().into_iter().flatten().flatten();
-        all.filter_map(read).collect()
-    }
-
-    /// The file that the process means by this path.
+    /// The file that the process means by this path, even if it has other mounts.
     pub(crate) fn resolve(&self, path: &str) -> PathBuf {
-        let base = if path.starts_with('/') { "root" } else { "cwd" };
-        Path::new(&format!("/proc/{}/{base}", self.pid)).join(path.trim_start_matches('/'))
+        let link = if path.starts_with('/') { "root" } else { "cwd" };
+        let base = PathBuf::from(format!("/proc/{}/{link}", self.pid));
+        if base.exists() {
+            base.join(path.trim_start_matches('/'))
+        } else {
+            // Root in a container may not follow these links, but has the same mounts.
+            self.directory.join(path)
+        }
     }
 
     pub(crate) fn listens_on(&self, port: u16) -> bool {
         self.sockets.iter().any(|it| it.port() == port)
+    }
+
+    /// Whether the process may have read an earlier version of this file.
+    pub(crate) fn predates(&self, file: &Path) -> bool {
+        // `cp -p` and `mv` keep the time of the last modification, but not that of the last change.
+        fs::metadata(file).is_ok_and(|it| {
+            let changed = core::time::Duration::new(it.ctime() as u64, it.ctime_nsec() as u32);
+            SystemTime::UNIX_EPOCH + changed > self.started
+        })
     }
 }

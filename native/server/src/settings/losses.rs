@@ -5,7 +5,7 @@ use std::net::ToSocketAddrs;
 
 use super::{Running, Settings, Setup, Surroundings, ZooCfg};
 use crate::api::zookeeper::four_letter_words::{ALL, Allowed};
-use crate::os::address::is_any;
+use crate::os::address::{host_port, is_any, port_of};
 use crate::security::PortTls;
 
 /// Prefixes of the settings that decide who gets in, and with which rights.
@@ -52,6 +52,7 @@ pub(crate) fn find(
     comparison.overlooked_guards(&needed);
     comparison.weakened_guards();
     comparison.client_ports();
+    comparison.member_addresses();
     comparison.monitoring_ports(&needed);
     comparison.words();
     comparison.request_size();
@@ -132,18 +133,35 @@ impl Comparison<'_> {
         }
     }
 
+    fn member_addresses(&mut self) {
+        let own = self.server.node.id;
+        for (id, ours) in &self.server.members {
+            let listed = self.running.placement.servers.get(&id.server_id());
+            if let Some(theirs) = listed.and_then(|it| host_port(&it.quorum).ok())
+                && *id != own
+                && !is_any(&theirs)
+                && !theirs.eq_ignore_ascii_case(ours)
+            {
+                let text =
+                    format!("ZooKeeper reaches server {id} at {theirs}, and the plan at {ours}");
+                self.lose("peer", text);
+            }
+        }
+    }
+
+    /// A port that only closes is no loss: the verdict announces it.
     fn monitoring_ports(&mut self, needed: &Settings) {
         for name in ["commands-listen", "metrics-listen"] {
-            match (needed.given(name), self.planned.given(name)) {
-                (theirs, ours) if theirs == ours || self.is_given(name) => {}
-                (Some(theirs), _) => self.lose(name, format!("ZooKeeper listens on {theirs}")),
-                (None, ours) => {
-                    let ours = ours.unwrap_or_default();
-                    self.lose(
-                        name,
-                        format!("the plan opens {ours}, and ZooKeeper does not"),
-                    );
-                }
+            let theirs = needed.given(name);
+            if let Some(ours) = self.planned.given(name)
+                && theirs != Some(ours)
+                && !self.is_given(name)
+            {
+                let text = match theirs {
+                    Some(theirs) => format!("ZooKeeper listens on {theirs}"),
+                    None => format!("the plan opens {ours}, and ZooKeeper does not"),
+                };
+                self.lose(name, text);
             }
         }
     }
@@ -182,10 +200,6 @@ impl Comparison<'_> {
             self.lose("request-bytes", text);
         }
     }
-}
-
-fn port_of(address: &str) -> Option<u16> {
-    address.rsplit_once(':')?.1.parse().ok()
 }
 
 /// Whether listening on `address` reaches exactly as far as this socket.

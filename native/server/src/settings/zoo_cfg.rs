@@ -3,6 +3,7 @@
 //! The translation fails closed: the server must not listen wider, trust more or demand less than ZooKeeper would.
 //! `sources` collects the keys, each step takes those that it translates, and `keys` judges the rest.
 
+mod argument_file;
 pub mod control;
 mod draft;
 mod image;
@@ -13,6 +14,7 @@ mod kerberos;
 mod keys;
 mod latin1;
 mod launchers;
+mod placement;
 mod quorum;
 mod running;
 mod server_line;
@@ -32,6 +34,7 @@ pub use self::draft::Surroundings;
 pub(crate) use self::quorum::QuorumTls;
 pub(crate) use self::running::Running;
 use self::server_line::ServerLine;
+pub(crate) use self::steps::access::NO_ADMINISTRATOR;
 use self::steps::members::{self, Ensemble};
 use self::steps::{access, admin_server, limits, monitoring, ports, tls};
 use super::{Predecessor, properties};

@@ -3,6 +3,7 @@
 mod variables;
 
 use core::net::SocketAddr;
+use std::io::Write;
 use std::process::ExitCode;
 
 use clap::CommandFactory;
@@ -15,7 +16,7 @@ use self::variables::unknown_variables;
 use crate::cli::Cli;
 use crate::cli::args::place::SettingsFiles;
 use crate::cli::console::failure::MISUSED;
-use crate::cli::console::terminal::{colours, print_error};
+use crate::cli::console::terminal::{colours, print_error, stdout};
 
 /// Run one member of a cluster.
 #[derive(clap::Args, Clone)]
@@ -47,10 +48,13 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
             .with_sources(args.settings, |given, zoo_cfg, around| {
                 args.review.run(given, zoo_cfg, around, follower)
             });
-        return Ok(verdict.map_or_else(misused, |text| {
-            print!("{text}");
-            ExitCode::SUCCESS
-        }));
+        return match verdict {
+            Ok(text) => {
+                write!(stdout(), "{text}")?;
+                Ok(ExitCode::SUCCESS)
+            }
+            Err(error) => Ok(misused(error)),
+        };
     }
     let sources = args.files.below(args.settings);
     match sources.and_then(|(settings, cfg)| Launch::new(settings, cfg, follower)) {

@@ -79,7 +79,9 @@ impl<'a> Draft<'a> {
     /// Adds an entry in place of an earlier one with its key.
     pub(super) fn add(&mut self, entry: Entry) {
         if self.is_ignored(&entry.key) {
-            return self.note(&entry, "is ignored because of --zoo-cfg-ignore");
+            let Entry { key, origin, .. } = entry;
+            let note = format!("{origin}: {key} is ignored because of --zoo-cfg-ignore");
+            return self.unused_keys.push(note);
         }
         self.entries.insert(entry.key.clone(), entry);
     }

@@ -5,6 +5,8 @@ use std::path::Path;
 use super::draft::{Draft, Entry};
 use super::{kerberos, latin1};
 
+/// The system property that names the file.
+pub(super) const PROPERTY: &str = "java.security.auth.login.config";
 /// Login modules that do nothing but carry the users.
 const WITH_PASSWORDS: [&str; 2] = [".DigestLoginModule", ".PlainLoginModule"];
 const WITH_KEYTAB: &str = ".Krb5LoginModule";
@@ -21,15 +23,20 @@ struct Module {
     options: Vec<(String, String)>,
 }
 
+/// The path in a value of [`PROPERTY`].
+pub(super) fn path_in(value: &str) -> &str {
+    // A second equals sign tells Java to read no other file.
+    let path = value.trim_start_matches('=');
+    path.strip_prefix("file:").unwrap_or(path)
+}
+
 pub(super) fn translate(draft: &mut Draft) {
-    let Some(file) = draft.take("java.security.auth.login.config") else {
+    let Some(file) = draft.take(PROPERTY) else {
         return;
     };
     let section = draft.take("sasl.serverconfig");
     let section = section.map_or("Server".into(), |entry| entry.value);
-    // A second equals sign tells Java to read no other file.
-    let path = file.value.trim_start_matches('=');
-    let path = path.strip_prefix("file:").unwrap_or(path);
+    let path = path_in(&file.value);
     let text = match latin1::read(Path::new(path)) {
         Ok(text) => text,
         Err(error) => return draft.refuse(&file, format_args!("is not usable: {error:#}")),

@@ -1,10 +1,13 @@
 //! What a running ZooKeeper process adds to its settings file: flags, and its version's defaults.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
 use super::draft::{Draft, Entry};
 use super::launchers::{OF_JAVA, words};
+use super::placement::Placement;
+use super::{argument_file, jaas};
 use crate::api::zookeeper::four_letter_words::Allowed;
 use crate::os::java_process::JavaProcess;
 
@@ -14,51 +17,131 @@ const WORDS_OF_3_4: &str = "conf,cons,crst,dump,envi,isro,mntr,ruok,srst,srvr,st
 
 pub(crate) struct Running {
     pub(crate) process: JavaProcess,
-    /// The settings file that it was started with.
+    /// The settings file that it was started with, as it names it.
+    pub(crate) name: String,
+    /// Where the check reads that file.
     pub(crate) file: PathBuf,
+    pub(crate) placement: Placement,
     pub(crate) version: Option<[u32; 3]>,
     /// The four-letter words that it was seen to answer.
     pub(crate) words: Vec<&'static str>,
+    /// Why it may have other flags or logins than those that were read.
+    pub(crate) doubts: Vec<String>,
     pub(super) flags: Vec<Entry>,
 }
 
-impl Running {
-    /// # Errors
-    /// If some of its flags cannot be read.
-    pub(crate) fn new(process: JavaProcess, file: PathBuf) -> Result<Self, String> {
-        let origin = format!("process {}", process.pid);
-        let [first, second, last] =
-            OF_JAVA.map(|name| words(process.variables.get(name).map_or("", |it| it), true));
-        let mut flags = Vec::new();
-        for flag in [first, second, process.arguments.clone(), last].concat() {
-            let named = flag.strip_prefix("-XX:VMOptionsFile=");
-            let Some(path) = named.or(flag.strip_prefix('@')) else {
-                flags.push(flag);
+/// The arguments of a process, with those in the files that they name.
+struct Arguments<'a> {
+    process: &'a JavaProcess,
+    doubts: Vec<String>,
+}
+
+impl<'a> Arguments<'a> {
+    fn new(process: &'a JavaProcess) -> Self {
+        let doubts = Vec::new();
+        Self { process, doubts }
+    }
+
+    /// Replaces each argument that begins with `prefix` by those in the file that it names.
+    fn expand(
+        &mut self,
+        arguments: &[String],
+        prefix: &str,
+        parse: fn(&str) -> Vec<String>,
+    ) -> Vec<String> {
+        let mut all = Vec::new();
+        for argument in arguments {
+            let Some(path) = argument.strip_prefix(prefix) else {
+                all.push(argument.clone());
                 continue;
             };
-            let unreadable = || format!("the flags of {origin} in {path} cannot be read");
-            let text = fs::read_to_string(process.resolve(path)).map_err(|_| unreadable())?;
-            for line in text.lines().filter(|it| !it.trim_start().starts_with('#')) {
-                if line.contains(['\\', '#']) {
-                    return Err(unreadable());
+            match fs::read(self.process.resolve(path)) {
+                Ok(bytes) => {
+                    self.check_age("argument file", path);
+                    all.extend(parse(&String::from_utf8_lossy(&bytes)));
                 }
-                flags.extend(words(line, true));
+                Err(error) => self
+                    .doubts
+                    .push(format!("the argument file {path} cannot be read: {error}")),
             }
+        }
+        all
+    }
+
+    fn command_line(&mut self) -> Vec<String> {
+        self.expand(&self.process.arguments, "@", argument_file::parse)
+    }
+
+    fn check_age(&mut self, kind: &str, path: &str) {
+        if self.process.predates(&self.process.resolve(path)) {
+            let doubt = format!("the {kind} {path} has changed since ZooKeeper started");
+            self.doubts.push(doubt);
+        }
+    }
+}
+
+impl Running {
+    /// The settings file of a process, which every launcher passes as the last argument.
+    pub(crate) fn settings_file(process: &JavaProcess) -> Option<String> {
+        let last = Arguments::new(process).command_line().pop();
+        last.filter(|it| !it.ends_with(".jar") && process.resolve(it).is_file())
+    }
+
+    /// `conf` is the server's answer to that word, if it has one.
+    ///
+    /// # Errors
+    /// If its settings file cannot be read.
+    pub(crate) fn new(process: JavaProcess, conf: &str) -> Result<Self, String> {
+        let origin = format!("process {}", process.pid);
+        let name = Self::settings_file(&process)
+            .ok_or_else(|| format!("{origin} names no settings file that exists"))?;
+        let [first, second, last] =
+            OF_JAVA.map(|name| words(process.variables.get(name).map_or("", |it| it), true));
+        let mut arguments = Arguments::new(&process);
+        let second = arguments.expand(&second, "@", argument_file::parse);
+        let flags = [first, second, arguments.command_line(), last].concat();
+        let flags = arguments.expand(&flags, "-XX:VMOptionsFile=", |text| {
+            text.lines().flat_map(|line| words(line, true)).collect()
+        });
+        let property = format!("-D{}=", jaas::PROPERTY);
+        if let Some(value) = flags.iter().rev().find_map(|it| it.strip_prefix(&property)) {
+            arguments.check_age("JAAS file", jaas::path_in(value));
         }
         let entry = |flag: &String| Entry::new("the command line", flag, &origin);
         Ok(Self {
             flags: flags.iter().map(entry).collect(),
+            doubts: arguments.doubts,
+            placement: Placement::read(&process, &name, conf)?,
+            file: process.resolve(&name),
+            name,
             process,
-            file,
             version: None,
             words: Vec::new(),
         })
     }
 
-    /// Whether the process may be running with an earlier version of its file.
-    pub(crate) fn is_file_newer(&self) -> bool {
-        let modified = fs::metadata(&self.file).and_then(|it| it.modified());
-        modified.is_ok_and(|it| it > self.process.started)
+    /// The ports that stay the same when it restarts, each with its purpose if that is evident.
+    /// The others were chosen by the system, as JMX does for its internal ones.
+    pub(crate) fn fixed_ports(&self) -> BTreeMap<u16, Option<&'static str>> {
+        let ports = self.process.sockets.iter().filter_map(|socket| {
+            let (port, number) = (socket.port(), socket.port().to_string());
+            let names_it = |text: &&String| {
+                let mut numbers = text.split(|it: char| !it.is_ascii_digit());
+                numbers.any(|it| it == number)
+            };
+            let flag = self.flags.iter().map(|it| &it.value).find(names_it);
+            let purpose = match flag {
+                _ if self.placement.election_port == Some(port) => Some("elections"),
+                Some(flag) if flag.starts_with("-Dcom.sun.management.jmxremote") => Some("JMX"),
+                Some(flag) if flag.starts_with("-javaagent:") => Some("a Java agent"),
+                _ => None,
+            };
+            let is_named = flag
+                .or(self.placement.values.iter().find(names_it))
+                .is_some();
+            (is_named || !self.process.ephemeral_ports.contains(&port)).then_some((port, purpose))
+        });
+        ports.collect()
     }
 
     /// Adds the keys that make ZooKeeper 3.9 behave as this process does.

@@ -6,6 +6,10 @@ use crate::settings::zoo_cfg::draft::{Draft, Entry};
 use crate::settings::zoo_cfg::{jaas, kerberos};
 use crate::storage::identity::RandomId;
 
+/// How the note ends that comes with a random `admin-token`.
+pub(crate) const NO_ADMINISTRATOR: &str =
+    "protects the member port, so administration is disabled until you set --admin-token";
+
 pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, is_distributed: bool) {
     jaas::translate(draft);
     kerberos::translate(draft);
@@ -125,8 +129,7 @@ pub(in crate::settings::zoo_cfg) fn guard_administration(draft: &mut Draft, caus
     match RandomId::draw() {
         Ok(unknown) => {
             draft.set("admin-token", unknown);
-            let why = "protects the member port, so administration is disabled until you set --admin-token";
-            draft.note(cause, why);
+            draft.note(cause, NO_ADMINISTRATOR);
         }
         Err(error) => draft.refuse(cause, format_args!("needs --admin-token: {error}")),
     }

@@ -1,0 +1,33 @@
+//! Gives saved settings an HTTP port that stays the same, so that commands can find the server.
+
+use std::net::TcpListener;
+
+use anyhow::Context;
+
+use super::Settings;
+use crate::os::address::{host_of, port_of};
+
+/// ZooKeeper's usual ports for clients and for other servers.
+const CLIENT_PORT: u16 = 2181;
+const MEMBER_PORT: u16 = 2888;
+
+impl Settings {
+    /// Replaces port 0 in `listen`. The search starts at 2888, where the members of an ensemble
+    /// serve HTTP. It moves with the client port, so servers on one machine get different ports.
+    pub(crate) fn fix_http_port(&mut self) -> anyhow::Result<()> {
+        let Some(listen) = self.given("listen").filter(|it| port_of(it) == Some(0)) else {
+            return Ok(());
+        };
+        let planned = self.0.iter().filter(|(name, _)| name.ends_with("-listen"));
+        let planned = Vec::from_iter(planned.filter_map(|(_, it)| port_of(it.first()?)));
+        let clients = self.given("zk-listen").and_then(port_of);
+        let clients = clients.filter(|it| *it >= CLIENT_PORT);
+        let first = clients.and_then(|it| it.checked_add(MEMBER_PORT - CLIENT_PORT));
+        let port = (first.unwrap_or(MEMBER_PORT)..=u16::MAX)
+            .find(|it| !planned.contains(it) && TcpListener::bind((host_of(listen), *it)).is_ok())
+            .context("found no free port for the HTTP API: set --listen")?;
+        let address = format!("{}{port}", listen.trim_end_matches('0'));
+        self.0.insert("listen", vec![address]);
+        Ok(())
+    }
+}
