@@ -10,6 +10,7 @@ pub mod mirror;
 mod ports;
 mod preview;
 pub mod review;
+mod same_server;
 mod scrubber;
 mod start;
 mod stop;

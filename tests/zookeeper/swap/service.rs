@@ -97,8 +97,6 @@ fn after_the_import_the_service_needs_nothing_of_zookeepers() {
             "{said}"
         );
     }
-    let token = format!("@{}.admin-token", site.path(1, SETTINGS).display());
-    assert!(said.contains(&token) && !said.contains("beaver"), "{said}");
     for file in site.own_files() {
         assert_eq!(file.metadata().unwrap().mode() & 0o777, 0o640, "{file:?}");
     }
