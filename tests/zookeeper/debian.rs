@@ -161,7 +161,7 @@ fn the_way_back_survives_a_reboot_and_allows_another_swap() {
     machine.create("swapped");
 
     let said = machine.follow("back-to-zookeeper");
-    for line in blocks("back-to-zookeeper").concat().lines() {
+    for line in blocks("back-to-zookeeper").join("\n").lines() {
         assert!(
             !line.starts_with("systemctl") || said.contains(line),
             "{line}"

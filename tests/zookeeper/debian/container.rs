@@ -34,7 +34,7 @@ impl Container {
             folder,
         };
         machine.wait_for_boot();
-        machine.run("apt-get install -y /otterkeeper.deb");
+        machine.run("dpkg -i /otterkeeper.deb");
         Some(machine)
     }
 

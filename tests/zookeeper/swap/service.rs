@@ -33,7 +33,7 @@ pub(crate) fn install_package(folder: &Path) {
     let user = format!("User={}", String::from_utf8_lossy(&user.stdout));
     let unit = shipped("otterkeeper.service")
         .replace("User=otterkeeper\n", &user)
-        .replace(" /etc/", &format!(" {}/etc/", folder.display()));
+        .replace(" /etc/", &format!(" {}/", folder.join("etc").display()));
     write(&folder.join(UNIT), &unit);
     for path in [SETTINGS, "usr/share/otterkeeper/otterkeeper.toml"] {
         write(&folder.join(path), &shipped("otterkeeper.toml"));

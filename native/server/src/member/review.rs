@@ -108,15 +108,16 @@ impl Review {
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
             let evidence = Vec::from_iter(lines.iter().map(|it| escape(it)));
-            let saved = settings.clone();
             if let Some(service) = &service {
-                lines.extend(service.save(saved, &predecessor, &evidence)?);
+                lines.extend(service.save(&mut settings, &predecessor, &evidence)?);
             } else {
                 // The server will run as ZooKeeper's user, who could not read a file of root.
                 let owner = running.map(|it| it.process.owner);
                 let owner = owner.or_else(|| Owner::of(predecessor.data_dir.as_ref()?));
                 let owner = owner.filter(|_| geteuid().is_root());
-                saved.save(&predecessor, &evidence, path, owner)?;
+                settings
+                    .clone()
+                    .save(&predecessor, &evidence, path, owner)?;
                 lines.push(format!(
                     "saved: start with `otterkeeper serve --config {}`",
                     path.display()

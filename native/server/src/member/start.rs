@@ -64,8 +64,8 @@ impl Start {
         let stored = record::read(&server.data, settings.id).ok().flatten();
         let history = stored.as_ref().and_then(|it| it.history());
         let has_cluster = history.is_some();
-        let spent = import_once::refusal(server).filter(|_| !has_cluster);
-        if spent.is_some() {
+        settings.stray_data = import_once::refusal(server).filter(|_| !has_cluster);
+        if settings.stray_data.is_some() {
             predecessor.data_dir = None;
         }
         if let Some(directories) = directories(&predecessor)
@@ -96,6 +96,7 @@ impl Start {
         }
         record::would_fill(&settings, intent, stored).with_context(|| unusable(server))?;
         if !has_cluster {
+            let spent = settings.stray_data.take();
             settings.stray_data = spent.or_else(|| stray_data::advice(&server.data));
             settings.is_in_data_dir = server.data.parent().is_some_and(stray_data::is_data_dir);
         }

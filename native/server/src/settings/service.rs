@@ -86,11 +86,11 @@ impl Service {
     /// Saves adopted settings in place of the sample, and returns what the operator must know.
     pub(crate) fn save(
         &self,
-        mut settings: Settings,
+        settings: &mut Settings,
         predecessor: &Predecessor,
         evidence: &[String],
     ) -> anyhow::Result<Vec<String>> {
-        let member = data_of_member(&settings);
+        let member = data_of_member(settings);
         let permit = self.state.join("import-once");
         settings.set_path("data", &self.data());
         if predecessor.data_dir.is_some() {
@@ -100,14 +100,16 @@ impl Service {
         let old = old.map(absolute).collect::<Result<Vec<_>, _>>()?;
         let imported = if member.is_some() { &[][..] } else { &old };
 
-        let copies = copies::redirect(&mut settings, self)?;
+        let copies = copies::redirect(settings, self)?;
         let mut files = Vec::from_iter(copies.iter().map(|it| (it.path.clone(), it.bytes.clone())));
         let drop_in = self.drop_in(imported)?;
         files.extend(drop_in.map(|text| (self.drop_in_path(), text.into())));
         if !imported.is_empty() {
             files.push((permit, PERMIT.into()));
         }
-        let mut texts = settings.into_files(predecessor, evidence, &self.settings)?;
+        let mut texts = settings
+            .clone()
+            .into_files(predecessor, evidence, &self.settings)?;
         let (_, text) = texts.pop().expect("the settings come last");
         files.extend(texts.into_iter().map(|(path, text)| (path, text.into())));
 
@@ -149,7 +151,7 @@ impl Service {
     }
 
     fn next_steps(&self, member: Option<&Path>) -> String {
-        let before = member.map_or("run `systemctl disable --now zookeeper`".into(), |old| {
+        let before = member.map_or("disable and stop ZooKeeper's service".into(), |old| {
             format!(
                 "stop this member, move {} to {}, and make {} its owner",
                 old.display(),
@@ -157,7 +159,7 @@ impl Service {
                 self.user.name
             )
         });
-        format!("saved: {before}, then `systemctl enable --now otterkeeper`")
+        format!("saved: {before}, then run `systemctl enable --now otterkeeper`")
     }
 
     /// ZooKeeper's log often has a disk of its own.

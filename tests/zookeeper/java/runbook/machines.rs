@@ -178,7 +178,7 @@ impl Machines {
                 &format!(
                     "otterkeeper serve --zoo-cfg {ZOO_CFG} --id {id} --check --save {SETTINGS}"
                 ),
-                "mv /var/lib/zookeeper/otterkeeper /var/lib/otterkeeper/data",
+                "mv -T /var/lib/zookeeper/otterkeeper /var/lib/otterkeeper/data",
                 "systemctl enable --now otterkeeper",
             ] {
                 self.type_line(machine, line);
@@ -194,8 +194,10 @@ impl Machines {
                 return self.operator.type_line(machine, &line);
             }
             "systemctl disable --now otterkeeper" => self.operator.stop(machine),
-            "systemctl enable --now zookeeper" => self.start_zookeeper(machine),
-            "systemctl disable --now zookeeper" => {
+            // These machines never reboot.
+            "systemctl enable zookeeper" | "systemctl disable zookeeper" => {}
+            "systemctl start zookeeper" => self.start_zookeeper(machine),
+            "systemctl stop zookeeper" => {
                 let mut said = String::new();
                 // The operator stops ZooKeeper once the take-over has reported.
                 if let Some(mut command) = self.waiting.take() {
