@@ -1,5 +1,6 @@
 //! Otterkeeper is started in place of ZooKeeper, with its `zoo.cfg` and nothing else.
 
+mod check;
 mod site;
 
 use std::fs;
@@ -282,7 +283,7 @@ fn the_check_compares_the_files_with_the_running_server() {
     let site = Site::new(1, 0);
     site.log(1, 1, &["/a", "/b"]);
     let cfg = format!("--zoo-cfg={}", site.cfg(1).display());
-    for (zxid, count, passes) in [(2, 7, true), (3, 7, false), (2, 70, false)] {
+    for (zxid, count, passes) in [(2, 7, true), (3, 7, false), (1, 7, false), (2, 70, false)] {
         let _zookeeper = Port::answering(
             site.clients(1),
             format!("Zxid: {zxid:#x}\nNode count: {count}\n"),

@@ -207,7 +207,8 @@ def compare(row, servers, theirs, plan):
             clients.SECURE_PORT,
         ):
             assert not clients.is_served(port, "/api/v1/znodes/open", hosts[0]), port
-        if not (port > 10_000 and hosts == ["127.0.0.1"] and " on 127.0.0.1:0 " in plan):
+        http = f" on 127.0.0.1:{0 if port > 10_000 else port} for members"
+        if not (hosts == ["127.0.0.1"] and http in plan and f"port {port}" not in theirs):
             ours[f"port {port}"] = hosts
     changes = {
         it: (theirs.get(it), ours.get(it)) for it in theirs | ours if theirs.get(it) != ours.get(it)

@@ -16,9 +16,30 @@ use crate::zookeeper::foreign::secured;
 
 /// ZooKeeper preallocates its logs.
 const LOG_BYTES: usize = 4_096;
+const CREATE: i32 = 1;
+const SET_ACL: i32 = 7;
 
 pub(super) const fn zxid(epoch: u64, count: u64) -> u64 {
     epoch << 32 | count
+}
+
+fn int(number: i32) -> Vec<u8> {
+    number.to_be_bytes().to_vec()
+}
+
+fn buffer(bytes: &[u8]) -> Vec<u8> {
+    [&int(bytes.len() as i32), bytes].concat()
+}
+
+/// A list that gives one identity all permissions.
+fn acl(scheme: &str, id: &str) -> Vec<u8> {
+    [
+        int(1),
+        int(31),
+        buffer(scheme.as_bytes()),
+        buffer(id.as_bytes()),
+    ]
+    .concat()
 }
 
 /// Servers are numbered from 1, and the voters come first.
@@ -85,20 +106,31 @@ impl Site {
 
     /// Writes a log whose transactions create these znodes.
     pub(super) fn log(&self, id: usize, first: u64, paths: &[&str]) {
-        let buffer = |bytes: &[u8]| [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
-        let int = |number: i32| number.to_be_bytes().to_vec();
-        let open = [int(1), int(31), buffer(b"world"), buffer(b"anyone")].concat();
-        let mut log = [b"ZKLG".to_vec(), int(2), vec![0; 8]].concat();
-        for (zxid, path) in (first..).zip(paths) {
-            let head = [&[0; 12][..], &zxid.to_be_bytes(), &[0; 8], &int(1)].concat();
-            let create = [
+        let open = acl("world", "anyone");
+        let create = |path: &&str| {
+            let fields = [
                 buffer(path.as_bytes()),
                 int(0),
                 open.clone(),
                 vec![0],
                 int(-1),
             ];
-            let transaction = [head, create.concat()].concat();
+            [int(CREATE), fields.concat()].concat()
+        };
+        self.write_log(id, first, paths.iter().map(create));
+    }
+
+    /// Writes a log whose one transaction gives `/zookeeper/config` to a `digest` user.
+    pub(super) fn restrict_config(&self, id: usize, zxid: u64, user: &str) {
+        let path = buffer(b"/zookeeper/config");
+        let change = [int(SET_ACL), path, acl("digest", user), int(1)];
+        self.write_log(id, zxid, [change.concat()]);
+    }
+
+    fn write_log(&self, id: usize, first: u64, changes: impl IntoIterator<Item = Vec<u8>>) {
+        let mut log = [b"ZKLG".to_vec(), int(2), vec![0; 8]].concat();
+        for (zxid, change) in (first..).zip(changes) {
+            let transaction = [&[0; 12][..], &zxid.to_be_bytes(), &[0; 8], &change].concat();
             log.extend(u64::from(adler2::adler32_slice(&transaction)).to_be_bytes());
             log.extend(buffer(&transaction));
             log.push(b'B');
