@@ -39,6 +39,7 @@ impl Container {
         self.run(&format!(
             "systemctl stop zookeeper
              sed -i.old 's,^dataDir=.*,dataDir={MANUALS_DIR},' {ZOO_CFG}
+             echo 1 > {MANUALS_DIR}/myid
              echo '{lines}' >> {ZOO_CFG}
              systemctl start zookeeper"
         ));
