@@ -34,7 +34,8 @@ fn anywhere(script: &str) -> String {
 }
 
 impl Container {
-    /// Restarts ZooKeeper with the manual's `dataDir` and these further lines.
+    /// Restarts ZooKeeper with the manual's `dataDir` and these further lines. The shipped `myid`
+    /// there is a sentence, with which ZooKeeper does not start.
     fn configure(&self, lines: &str) {
         self.run(&format!(
             "systemctl stop zookeeper
@@ -104,6 +105,10 @@ fn a_swap_survives_a_reboot_and_the_purge() {
          chown zookeeper {store}
          chmod 600 {store}"
     ));
+    // Debian's class path lacks a library that TLS needs.
+    machine.run(
+        "echo 'CLASSPATH=$CLASSPATH:/usr/share/java/netty-codec.jar' >> /etc/default/zookeeper",
+    );
     machine.configure(&format!(
         "secureClientPort=2281\nssl.clientAuth=none\n\
          serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
