@@ -30,7 +30,9 @@ fn a_file_that_zookeeper_does_not_run_is_refused() {
         assert!(said.contains("the running ZooKeeper agrees"), "{said}");
 
         let text = fs::read_to_string(real).unwrap();
-        let lines = Vec::from_iter(text.lines().filter(|it| !it.starts_with("server.")));
+        // With reconfigEnabled, ZooKeeper moves the servers to a file of their own.
+        let has_servers = |it: &str| it.starts_with("server.") || it.starts_with("dynamicConfig");
+        let lines = Vec::from_iter(text.lines().filter(|it| !has_servers(it)));
         let stock = member.data.join("stock.cfg");
         fs::write(&stock, lines.join("\n")).unwrap();
         let (passes, said) = check(&stock);

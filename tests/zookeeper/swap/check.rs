@@ -204,12 +204,32 @@ fn the_answer_to_conf_reveals_a_file_that_has_lost_a_member() {
         return;
     }
     let site = site(3);
-    let conf = fs::read_to_string(site.cfg(1)).unwrap();
+    let whole = variant(&site, "whole", "server.3", "server.3=[::1]:1:2");
+    let conf = fs::read_to_string(&whole).unwrap();
+    let conf = conf.replace("[::1]", "[0:0:0:0:0:0:0:1]");
     let edited = variant(&site, "edited", "server.3", "");
     let _java = Java::new(&site, &[], &edited)
         .answering("conf", conf)
         .start();
     fails(check(&edited, &[]), "ZooKeeper has servers 1, 2, 3,");
+    passes(check(&whole, &[]), "will import");
+}
+
+/// Otterkeeper stands in for the secure port.
+#[test]
+fn a_server_with_only_a_secure_port_is_asked_over_tls() {
+    let site = site(1);
+    let port = site.clients(1).replace("127.0.0.1:", "secureClientPort=");
+    let text = fs::read_to_string(site.cfg(1)).unwrap();
+    let kept = text.lines().filter(|it| !it.starts_with("client"));
+    let kept = Vec::from_iter(kept).join("\n");
+    let cfg = format!("{kept}\n{port}\nsecureClientPortAddress=127.0.0.1\n");
+    let cfg = write(&site, "zoo.cfg", cfg);
+    let elsewhere = format!("--data={}", cfg.with_file_name("elsewhere").display());
+    let _server = site.start_with(1, &[&elsewhere]);
+    // It has imported the files, so its zxid is far beyond theirs.
+    assert_eq!(site.znodes(1), ["a", "b"]);
+    fails(check(&cfg, &[]), "but the files have");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 
 use super::start::Start;
-use crate::migration::probe::{self, Served, served};
+use crate::migration::probe::{ClientPort, Served};
 use crate::os::address::port_of;
 use crate::security::ClientCertificates;
 use crate::settings::{Running, Setup};
@@ -24,8 +24,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 const LONGER_SESSIONS: &str = "a dead client's session and ephemeral znodes last a third longer \
     than its timeout; if that matters, as for BookKeeper, set session-max-ms to 70 % of it";
 
-const WAY_BACK_FROM_3_4: &str = "the way back needs ZooKeeper 3.5 or later, because 3.4 is not \
-    promised to read what `otterkeeper export` writes";
+const WAY_BACK_FROM_3_4: &str = "the way back needs ZooKeeper 3.5 or later: `otterkeeper export` \
+    does not support 3.4";
 
 #[derive(Default)]
 pub(super) struct Preview {
@@ -45,11 +45,12 @@ impl Preview {
     pub(super) fn new(
         server: &Setup,
         mut start: Start,
+        port: Option<&ClientPort>,
         running: Option<&Running>,
     ) -> anyhow::Result<Self> {
         let is_swap = start.is_swap();
         let mut preview = Self::default();
-        preview.plan = data(server, &mut start, &mut preview)?;
+        preview.plan = data(server, &mut start, port, &mut preview)?;
         preview.plan.extend([
             format!(
                 "listens on {}",
@@ -63,7 +64,7 @@ impl Preview {
         if is_swap {
             major.insert(0, LONGER_SESSIONS.into());
             major.extend(running.and_then(|it| closing_ports(server, it)));
-            if let Some([3, ..5, _]) = old.clients.as_deref().and_then(probe::version) {
+            if let Some([3, ..5, _]) = port.and_then(ClientPort::version) {
                 preview.plan.push(WAY_BACK_FROM_3_4.into());
             }
         }
@@ -82,18 +83,19 @@ impl Preview {
     }
 }
 
-fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Result<Vec<String>> {
+fn data(
+    server: &Setup,
+    start: &mut Start,
+    port: Option<&ClientPort>,
+    preview: &mut Preview,
+) -> anyhow::Result<Vec<String>> {
+    let ask = || port.and_then(ClientPort::served);
     if start.has_cluster {
         let mut lines = vec![format!(
             "will use its own data in {}",
             server.data.display()
         )];
-        let clients = start
-            .predecessor
-            .clients
-            .as_deref()
-            .filter(|_| Identity::of_stopped(&server.data).is_ok());
-        lines.extend(clients.and_then(served).map(|it| {
+        lines.extend(ask().map(|it| {
             format!(
                 "warning: another server on its client port has {}, which will not be imported \
          unless you move that directory aside",
@@ -107,8 +109,6 @@ fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Res
             "will start empty, and wait to be added to a cluster".into(),
         ]);
     }
-    let clients = start.predecessor.clients.clone();
-    let ask = || clients.as_deref().and_then(served);
     let mut retries = 3;
     loop {
         // The server's own files cannot be behind its first answer, or ahead of a later one.
@@ -169,6 +169,13 @@ fn data(server: &Setup, start: &mut Start, preview: &mut Preview) -> anyhow::Res
         }
         return Ok([vec![survey.summary], survey.notes].concat());
     }
+}
+
+/// The port to ask, unless this member itself is running there.
+pub(super) fn client_port(server: &Setup, start: &Start) -> Option<ClientPort> {
+    let is_running = start.has_cluster && Identity::of_stopped(&server.data).is_err();
+    let address = server.predecessor.clients.as_ref().filter(|_| !is_running);
+    address.map(|it| ClientPort::new(it, &server.security))
 }
 
 pub(super) fn describe(Served { zxid, znodes }: Served) -> String {

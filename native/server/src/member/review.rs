@@ -6,7 +6,7 @@ use anyhow::{bail, ensure};
 use nix::unistd::geteuid;
 use otterkeeper_node::lifecycle::Intent;
 
-use super::preview::{Preview, describe};
+use super::preview::{Preview, client_port, describe};
 use super::start::Start;
 use super::{Launch, check, same_server};
 use crate::migration::follower::Follower;
@@ -80,13 +80,14 @@ impl Review {
         let warnings = check::files(server)?;
         let start = Start::check(server, &intent)?;
         let is_swap = intent == Intent::Serve && start.is_swap();
-        if is_swap {
-            same_server::check(server, running, around.ignored)?;
-            self.accept_doubts(&found)?;
-        }
         let mut preview = Preview::default();
         if intent == Intent::Serve {
-            preview = Preview::new(server, start, running)?;
+            let port = client_port(server, &start);
+            if is_swap {
+                same_server::check(server, port.as_ref(), running, around.ignored)?;
+                self.accept_doubts(&found)?;
+            }
+            preview = Preview::new(server, start, port.as_ref(), running)?;
         }
 
         let mut lines = Vec::new();

@@ -6,18 +6,19 @@ use std::path::{Path, absolute};
 
 use anyhow::bail;
 
-use crate::migration::probe;
+use crate::migration::probe::ClientPort;
 use crate::os::is_same_file;
 use crate::settings::{Running, Setup};
 
 /// `ignored` has the keys that the operator has chosen to do without.
 pub(super) fn check(
     server: &Setup,
+    clients: Option<&ClientPort>,
     running: Option<&Running>,
     ignored: &[String],
 ) -> anyhow::Result<()> {
     let mut differences = Vec::new();
-    let answer = server.predecessor.clients.as_deref().and_then(probe::mode);
+    let answer = clients.and_then(ClientPort::mode);
     differences.extend(answer.and_then(|it| mode(server, &it)));
     if let Some(running) = running {
         differences.extend(members(server, running, ignored));

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::probe::{answer, resolve, version};
+use super::probe::{ClientPort, resolve};
 use crate::os::is_same_file;
 use crate::os::java_process::{Hidden, JavaProcess};
 use crate::settings::Running;
@@ -49,12 +49,13 @@ pub(crate) fn find(
         };
     };
     let address = address.filter(|_| with_port.is_some() && port.is_some_and(|it| !it.is_secure));
-    let ask = |word| answer(address.as_deref()?, word);
+    let clients = address.map(ClientPort::plain);
+    let ask = |word| clients.as_ref()?.answer(word);
     let mut running = Running::new(all.swap_remove(index), &ask("conf").unwrap_or_default())?;
     if let Some(path) = zoo_cfg.filter(|_| is_given(&running.file)) {
         running.file = path.to_owned();
     }
-    running.version = address.as_deref().and_then(version);
+    running.version = clients.as_ref().and_then(ClientPort::version);
     running.words.extend(
         PROBED_WORDS.into_iter().filter(|word| {
             ask(word).is_some_and(|it| !it.is_empty() && !it.contains("not executed"))

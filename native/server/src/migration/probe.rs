@@ -5,6 +5,9 @@ use core::time::Duration;
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
+use crate::net::tls::QuorumConnector;
+use crate::security::{Security, StoreFile};
+
 /// How long a port may take to accept a connection, and then to answer.
 pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 /// The fields that matter are at the start of the answer.
@@ -51,49 +54,82 @@ pub(crate) struct Served {
     pub(crate) znodes: u64,
 }
 
-/// Asks the server that listens at this address, which may be a wildcard.
-pub(super) fn answer(address: &str, word: &str) -> Option<String> {
-    let stream = resolve(address).into_iter().find_map(|mut socket| {
-        if socket.ip().is_unspecified() {
-            socket.set_ip([127, 0, 0, 1].into());
+/// The client port of the server that a swap replaces.
+pub(crate) struct ClientPort {
+    /// It may be a wildcard.
+    address: String,
+    tls: Option<QuorumConnector>,
+}
+
+impl ClientPort {
+    pub(super) fn plain(address: String) -> Self {
+        Self { address, tls: None }
+    }
+
+    /// A port that answers nothing in plaintext is asked over TLS, with the server's own key store.
+    pub(crate) fn new(address: &str, security: &Security) -> Self {
+        let mut port = Self::plain(address.to_owned());
+        let passwords = &security.passwords;
+        let (path, password) = match &security.zk_key_store {
+            Some(store) => (Some(store), &passwords.zk_key_store),
+            None => (security.key.as_ref(), &passwords.key),
+        };
+        let is_text = |answer: String| answer.starts_with(|it: char| it.is_ascii_alphabetic());
+        if let Some(path) = path
+            && !port.answer("srvr").is_some_and(is_text)
+        {
+            let (path, password) = (path.clone(), password.clone());
+            port.tls = QuorumConnector::unverified(&StoreFile { path, password }).ok();
         }
-        TcpStream::connect_timeout(&socket, PATIENCE).ok()
-    })?;
-    ask(stream, word.as_bytes(), 5 * PATIENCE)
+        port
+    }
+
+    pub(super) fn answer(&self, word: &str) -> Option<String> {
+        let stream = resolve(&self.address).into_iter().find_map(|mut socket| {
+            if socket.ip().is_unspecified() {
+                socket.set_ip([127, 0, 0, 1].into());
+            }
+            TcpStream::connect_timeout(&socket, PATIENCE).ok()
+        })?;
+        stream.set_read_timeout(Some(5 * PATIENCE)).ok()?;
+        match &self.tls {
+            Some(tls) => ask(tls.connect(stream, "localhost").ok()?, word),
+            None => ask(stream, word),
+        }
+    }
+
+    pub(crate) fn served(&self) -> Option<Served> {
+        let answer = self.answer("srvr")?;
+        let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
+        Some(Served {
+            zxid: u64::from_str_radix(value("Zxid: 0x")?, 16).ok()?,
+            // ZooKeeper counts the root twice.
+            znodes: value("Node count: ")?.parse::<u64>().ok()?.checked_sub(1)?,
+        })
+    }
+
+    /// The server's part in its ensemble, such as `leader` or `standalone`.
+    pub(crate) fn mode(&self) -> Option<String> {
+        let answer = self.answer("srvr")?;
+        let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
+        mode.map(str::to_owned)
+    }
+
+    pub(crate) fn version(&self) -> Option<[u32; 3]> {
+        // Unlike `srvr`, `envi` works without a quorum.
+        let labels = [("srvr", "version: "), ("envi", "zookeeper.version=")];
+        labels.into_iter().find_map(|(word, label)| {
+            let answer = self.answer(word)?;
+            let (_, text) = answer.split_once(label)?;
+            let mut parts = text.split(|it: char| !it.is_ascii_digit());
+            let mut next = || parts.next()?.parse().ok();
+            Some([next()?, next()?, next()?])
+        })
+    }
 }
 
-pub(crate) fn served(address: &str) -> Option<Served> {
-    let answer = answer(address, "srvr")?;
-    let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
-    Some(Served {
-        zxid: u64::from_str_radix(value("Zxid: 0x")?, 16).ok()?,
-        // ZooKeeper counts the root twice.
-        znodes: value("Node count: ")?.parse::<u64>().ok()?.checked_sub(1)?,
-    })
-}
-
-/// The server's part in its ensemble, such as `leader` or `standalone`.
-pub(crate) fn mode(address: &str) -> Option<String> {
-    let answer = answer(address, "srvr")?;
-    let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
-    mode.map(str::to_owned)
-}
-
-pub(crate) fn version(address: &str) -> Option<[u32; 3]> {
-    // Unlike `srvr`, `envi` works without a quorum.
-    let labels = [("srvr", "version: "), ("envi", "zookeeper.version=")];
-    labels.into_iter().find_map(|(word, label)| {
-        let answer = answer(address, word)?;
-        let (_, text) = answer.split_once(label)?;
-        let mut parts = text.split(|it: char| !it.is_ascii_digit());
-        let mut next = || parts.next()?.parse().ok();
-        Some([next()?, next()?, next()?])
-    })
-}
-
-fn ask(mut stream: TcpStream, word: &[u8], timeout: Duration) -> Option<String> {
-    stream.set_read_timeout(Some(timeout)).ok()?;
-    stream.write_all(word).ok()?;
+fn ask(mut stream: impl Read + Write, word: &str) -> Option<String> {
+    stream.write_all(word.as_bytes()).ok()?;
     let mut answer = Vec::new();
     stream.take(ANSWER_BYTES).read_to_end(&mut answer).ok()?;
     Some(String::from_utf8_lossy(&answer).into())
@@ -101,7 +137,8 @@ fn ask(mut stream: TcpStream, word: &[u8], timeout: Duration) -> Option<String> 
 
 /// `None` if the server does not allow the word, or is not serving.
 fn conf(stream: TcpStream) -> Option<Conf> {
-    let answer = ask(stream, b"conf", PATIENCE)?;
+    stream.set_read_timeout(Some(PATIENCE)).ok()?;
+    let answer = ask(stream, "conf")?;
     let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
     Some(Conf {
         id: value("serverId=")?.parse().ok()?,

@@ -59,6 +59,10 @@ impl QuorumConnector {
         Err(io::Error::other("this server was built without TLS"))
     }
 
+    pub(crate) fn unverified(_: &StoreFile) -> io::Result<Self> {
+        Err(io::Error::other("this server was built without TLS"))
+    }
+
     pub(crate) fn connect(&self, _: net::TcpStream, _: &str) -> io::Result<net::TcpStream> {
         match *self {}
     }

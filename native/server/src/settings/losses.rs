@@ -140,7 +140,7 @@ impl Comparison<'_> {
             if let Some(theirs) = listed.and_then(|it| host_port(&it.quorum).ok())
                 && *id != own
                 && !is_any(&theirs)
-                && !theirs.eq_ignore_ascii_case(ours)
+                && !is_same_address(&theirs, ours)
             {
                 let text =
                     format!("ZooKeeper reaches server {id} at {theirs}, and the plan at {ours}");
@@ -200,6 +200,12 @@ impl Comparison<'_> {
             self.lose("request-bytes", text);
         }
     }
+}
+
+/// Java spells out the zeros of an IPv6 address.
+fn is_same_address(one: &str, other: &str) -> bool {
+    let socket = |text: &str| text.parse::<SocketAddr>().ok();
+    one.eq_ignore_ascii_case(other) || socket(one).is_some_and(|it| socket(other) == Some(it))
 }
 
 /// Whether listening on `address` reaches exactly as far as this socket.

@@ -1,16 +1,20 @@
-//! TLS from a mirror to the leader of a ZooKeeper ensemble with `sslQuorum`.
+//! TLS to ZooKeeper: from a mirror to a leader with `sslQuorum`, and from the check to a secure
+//! client port.
 
 use std::io;
 use std::net::TcpStream;
 use std::sync::Arc;
 
 use otterkeeper_client::pem;
+use rustls::client::WantsClientCert;
 use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, ClientConnection, StreamOwned};
+use rustls::{ClientConfig, ClientConnection, ConfigBuilder, StreamOwned, WantsVerifier};
 
 use super::verifier::MemberVerifier;
 use super::{provider, stores};
 use crate::security::{Secret, StoreFile};
+
+type Builder<State> = ConfigBuilder<ClientConfig, State>;
 
 #[derive(Clone)]
 pub(crate) struct QuorumConnector(Arc<ClientConfig>);
@@ -25,29 +29,33 @@ impl QuorumConnector {
         trusted: &StoreFile,
         verifies_host: bool,
     ) -> io::Result<Self> {
-        let [own_password, password] =
-            [own, trusted].map(|store| store.password.as_ref().map(Secret::text));
-        let (own, trusted) = (&*own.path, &*trusted.path);
-        let keys = stores::identity(&pem::read(own)?, own, own_password)?;
+        let password = trusted.password.as_ref().map(Secret::text);
+        let trusted = &*trusted.path;
+        let authorities = stores::trusted(&pem::read(trusted)?, trusted, password)?;
+        let pinned = pem::certificates(&authorities, trusted)?;
+        let authorities = pem::authorities(&authorities, trusted)?;
+        let config = if verifies_host {
+            builder()?.with_root_certificates(authorities)
+        } else {
+            verifying(MemberVerifier::new(Some(authorities), pinned, provider())?)?
+        };
+        Self::presenting(own, config)
+    }
+
+    /// Accepts any server, so it is only for what may also be asked without TLS.
+    pub(crate) fn unverified(own: &StoreFile) -> io::Result<Self> {
+        let anyone = MemberVerifier::new(None, Vec::new(), provider())?;
+        Self::presenting(own, verifying(anyone)?)
+    }
+
+    fn presenting(own: &StoreFile, config: Builder<WantsClientCert>) -> io::Result<Self> {
+        let password = own.password.as_ref().map(Secret::text);
+        let own = &*own.path;
+        let keys = stores::identity(&pem::read(own)?, own, password)?;
         let (chain, key) = (
             pem::certificates(&keys, own)?,
             pem::private_key(&keys, own)?,
         );
-        let authorities = stores::trusted(&pem::read(trusted)?, trusted, password)?;
-        let pinned = pem::certificates(&authorities, trusted)?;
-        let authorities = pem::authorities(&authorities, trusted)?;
-
-        let config = ClientConfig::builder_with_provider(provider())
-            .with_safe_default_protocol_versions()
-            .map_err(io::Error::other)?;
-        let config = if verifies_host {
-            config.with_root_certificates(authorities)
-        } else {
-            let any_name = Arc::new(MemberVerifier::new(Some(authorities), pinned, provider())?);
-            config
-                .dangerous()
-                .with_custom_certificate_verifier(any_name)
-        };
         let config = config.with_client_auth_cert(chain, key);
         let config = config.map_err(|error| pem::unfit(&error, own, own))?;
         Ok(Self(Arc::new(config)))
@@ -66,4 +74,15 @@ impl QuorumConnector {
             stream,
         ))
     }
+}
+
+fn builder() -> io::Result<Builder<WantsVerifier>> {
+    ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)
+}
+
+fn verifying(verifier: MemberVerifier) -> io::Result<Builder<WantsClientCert>> {
+    let config = builder()?.dangerous();
+    Ok(config.with_custom_certificate_verifier(Arc::new(verifier)))
 }
