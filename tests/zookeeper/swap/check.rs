@@ -212,7 +212,7 @@ fn the_answer_to_conf_reveals_a_file_that_has_lost_a_member() {
         .answering("conf", conf)
         .start();
     fails(check(&edited, &[]), "ZooKeeper has servers 1, 2, 3,");
-    passes(check(&whole, &[]), "will import");
+    passes(check(&whole, &["--four-letter-words=*"]), "will import");
 }
 
 /// Otterkeeper stands in for the secure port.
