@@ -34,7 +34,7 @@ fn a_file_that_zookeeper_does_not_run_is_refused() {
         let has_servers = |it: &str| it.starts_with("server.") || it.starts_with("dynamicConfig");
         let lines = Vec::from_iter(text.lines().filter(|it| !has_servers(it)));
         let stock = member.data.join("stock.cfg");
-        fs::write(&stock, lines.join("\n")).unwrap();
+        fs::write(&stock, member.client_lines() + &lines.join("\n")).unwrap();
         let (passes, said) = check(&stock);
         assert!(!passes && said.contains("ZooKeeper's mode is"), "{said}");
         assert!(said.contains("ZooKeeper has servers 1, 2,"), "{said}");
