@@ -31,6 +31,23 @@ pub(crate) fn lower_priority() {
     let _ = rustix::process::setpriority_process(None, 10);
 }
 
+/// The IDs of a user and a group.
+#[derive(Clone, Copy)]
+pub(crate) struct Owner {
+    pub(crate) user: u32,
+    pub(crate) group: u32,
+}
+
+impl Owner {
+    pub(crate) fn of(path: &Path) -> Option<Self> {
+        let metadata = path.metadata().ok()?;
+        Some(Self {
+            user: metadata.uid(),
+            group: metadata.gid(),
+        })
+    }
+}
+
 /// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the
 /// server can use the files that it creates there.
 pub fn become_owner_of(path: &Path) -> io::Result<()> {
@@ -52,6 +69,12 @@ fn leave_groups() -> nix::Result<()> {
     #[cfg(target_vendor = "apple")]
     // SAFETY: the call reads no memory for an empty list. `nix` does not wrap it on macOS.
     return nix::errno::Errno::result(unsafe { libc::setgroups(0, core::ptr::null()) }).map(drop);
+}
+
+/// Whether both paths lead to one file or directory that exists.
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
+    let inode = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
+    inode(one).is_some() && inode(one) == inode(other)
 }
 
 /// The context of an error in reading a file or a directory.

@@ -4,10 +4,12 @@
 //! directory, and every mistake is reported at once.
 
 mod client_ports;
+mod http_port;
 pub(crate) mod losses;
 mod predecessor;
 mod properties;
 mod saved;
+mod service;
 mod setting;
 mod setup;
 mod table;
@@ -29,6 +31,7 @@ use serde::Deserialize;
 #[doc(hidden)]
 pub use self::client_ports::ClientPorts;
 pub(crate) use self::predecessor::Predecessor;
+pub(crate) use self::service::Service;
 pub use self::setting::{Preset, Setting};
 pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};
@@ -39,7 +42,7 @@ pub use self::zoo_cfg::ZooCfg;
 pub(crate) use self::zoo_cfg::ZooServer;
 #[doc(hidden)]
 pub use self::zoo_cfg::control;
-pub(crate) use self::zoo_cfg::{QuorumTls, Running};
+pub(crate) use self::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 #[allow(deprecated)]
@@ -129,12 +132,12 @@ impl Settings {
                     let items: Vec<String> = values.iter().map(quoted).collect();
                     format!("[{}]", items.join(", "))
                 }
-                Value::Size(..) if values.concat().parse::<u64>().is_err() => {
-                    quoted(values.first()?)
-                }
-                Value::Number(..) | Value::Size(..) | Value::Switch(_) | Value::Flag(_) => {
-                    values.concat()
-                }
+                // TOML has no leading zeros, and no integers of 64 unsigned bits.
+                Value::Number(..) | Value::Size(..) => match values.concat().parse::<i64>() {
+                    Ok(number) => number.to_string(),
+                    Err(_) => quoted(values.first()?),
+                },
+                Value::Switch(_) | Value::Flag(_) => values.concat(),
                 Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => {
                     quoted(values.first()?)
                 }
