@@ -154,13 +154,34 @@ impl Task {
             tokio::select! {
                 biased;
                 // A frame that has arrived may put off the deadline.
-                Some((link, arrival)) = self.arrivals.recv() => self.arrived(link, arrival),
-                order = self.orders.recv() => self.ordered(order.unwrap_or(Order::Stop)),
+                Some((link, arrival)) = self.arrivals.recv() => {
+                    self.arrived(link, arrival);
+                    self.take_ready();
+                }
+                order = self.orders.recv() => {
+                    self.ordered(order.unwrap_or(Order::Stop));
+                    self.take_ready();
+                }
                 () = wait(left) => {
                     if deadline <= self.now() {
                         self.input(Input::Wake);
                     }
                 }
+            }
+        }
+    }
+
+    /// Handles a batch of what is waiting, without setting up the timer for each item.
+    fn take_ready(&mut self) {
+        for _ in 0..ARRIVALS {
+            if self.core.is_gone() {
+                return;
+            } else if let Ok((link, arrival)) = self.arrivals.try_recv() {
+                self.arrived(link, arrival);
+            } else if let Ok(order) = self.orders.try_recv() {
+                self.ordered(order);
+            } else {
+                return;
             }
         }
     }

@@ -172,8 +172,7 @@ impl Watches {
         };
         let mut persistent = self.persistent.iter();
         persistent.any(|(key, watch)| watch.is_for_application && covers(key, event))
-            || has_one_shot(false)
-            || has_one_shot(true)
+            || !self.registered.is_empty() && (has_one_shot(false) || has_one_shot(true))
     }
 
     /// Whether a persistent watch reports the event. Events that the server repeats, because the watches are being
@@ -227,6 +226,10 @@ impl Watches {
     }
 
     fn fired_once(&mut self, event: &WatchEvent) -> bool {
+        // Each lookup copies the path, which a client with only persistent watches can skip.
+        if self.registered.is_empty() {
+            return false;
+        }
         let mut take = |children: bool| {
             let path = event.path.clone();
             self.registered.remove(&Key { path, children }).is_some()

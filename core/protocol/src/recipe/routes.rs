@@ -14,7 +14,7 @@ const ANY: &str = "";
 /// The IDs of a client's recipes, by their [watched paths](super::Recipe::watched_paths).
 #[derive(Default, Debug)]
 pub struct Routes {
-    ids: BTreeSet<(String, u64)>,
+    ids: BTreeMap<String, BTreeSet<u64>>,
     paths: BTreeMap<u64, Vec<String>>,
 }
 
@@ -22,14 +22,21 @@ impl Routes {
     /// Adds a recipe. With `None`, it gets every event.
     pub fn add(&mut self, id: u64, paths: Option<Vec<String>>) {
         let paths = paths.unwrap_or_else(|| vec![ANY.into()]);
-        self.ids.extend(paths.iter().map(|it| (it.clone(), id)));
+        for path in &paths {
+            self.ids.entry(path.clone()).or_default().insert(id);
+        }
         self.paths.insert(id, paths);
     }
 
     /// Removes a recipe, if it was added.
     pub fn remove(&mut self, id: u64) {
         for path in self.paths.remove(&id).unwrap_or_default() {
-            self.ids.remove(&(path, id));
+            if let Some(ids) = self.ids.get_mut(&path) {
+                ids.remove(&id);
+                if ids.is_empty() {
+                    self.ids.remove(&path);
+                }
+            }
         }
     }
 
@@ -37,8 +44,8 @@ impl Routes {
     #[must_use]
     pub fn receivers(&self, event: &WatchEvent) -> Vec<u64> {
         let paths = [ANY, &event.path, path::parent(&event.path)].into_iter();
-        let found = paths.flat_map(|it| self.ids.range((it.into(), 0)..=(it.into(), u64::MAX)));
-        let mut ids: Vec<u64> = found.map(|(_, id)| *id).collect();
+        let found = paths.filter_map(|it| self.ids.get(it));
+        let mut ids: Vec<u64> = found.flatten().copied().collect();
         ids.sort_unstable();
         ids.dedup();
         ids

@@ -1,5 +1,6 @@
 //! A client's copy of the head of a queue, which watch events keep up to date.
 
+use alloc::borrow::Cow;
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
@@ -68,24 +69,26 @@ impl Listing {
         } else {
             self.taken.remove(name);
         }
-        self.update(name);
+        if !is_receipt(name) {
+            self.update(name);
+        }
     }
 
     fn update(&mut self, name: &str) {
         let key = self.key(name);
         if self.is_free(name) {
-            self.free.insert(key);
+            self.free.insert(key.into_owned());
         } else {
-            self.free.remove(&key);
+            self.free.remove(&*key);
         }
     }
 
     /// A string that sorts by priority and age, and has the name as its last element.
-    fn key(&self, name: &str) -> String {
-        match (self.wrapped, split(name)) {
-            (Some(origin), (prefix, Some(number))) => {
+    fn key<'a>(&self, name: &'a str) -> Cow<'a, str> {
+        match self.wrapped.map(|origin| (origin, split(name))) {
+            Some((origin, (prefix, Some(number)))) => {
                 let rank = number.wrapping_sub(origin).abs_diff(i32::MIN);
-                format!("{prefix}{rank:010}/{name}")
+                format!("{prefix}{rank:010}/{name}").into()
             }
             _ => name.into(),
         }
@@ -108,7 +111,7 @@ impl Listing {
     }
 
     pub(super) fn is_free(&self, name: &str) -> bool {
-        self.entries.contains(name) && !self.taken.contains(name)
+        !self.taken.contains(name) && self.entries.contains(name)
     }
 
     pub(super) fn has_claims(&self) -> bool {
