@@ -115,7 +115,7 @@ def test_the_schema_has_the_servers_settings():
     managed = """id data listen zk-listen advertise peer join auto-join cluster-id member-secret
         admin-token accept-member-secret accept-admin-token tls-cert tls-key tls-ca allow-plain
         metrics-listen admin-listen memory-bytes pinned dual-stack zookeeper-data-dir
-        zookeeper-log-dir zookeeper-zxid zookeeper-require zookeeper-observer""".split()
+        zookeeper-log-dir zookeeper-zxid zookeeper-require zookeeper-observer import-once""".split()
     names = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs/settings.md").read_text(), re.M)
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(schema["properties"]["settings"]["properties"]) == set(names) - set(managed)
