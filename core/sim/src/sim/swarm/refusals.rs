@@ -264,6 +264,7 @@ impl Run {
             self.direct(client, Crowd::end);
             self.command(client, releases());
         }
+        self.leave_barrier()?;
         let has_ended = |(kind, _, status): (RecipeKind, &str, RecipeStatus)| {
             let only_watches = matches!(
                 kind,
@@ -284,6 +285,25 @@ impl Run {
         };
         let text = format!("{path} belongs to a recipe that has ended");
         self.fail(Property::Ephemerals, text)
+    }
+
+    /// A party ignores the command to leave while it is still entering, so that is repeated.
+    fn leave_barrier(&mut self) -> Flow {
+        let has_status = |sim: &Sim, client, wanted| {
+            let mut recipes = sim.standings(client);
+            recipes.any(|(kind, _, status)| kind == RecipeKind::Barrier && status == wanted)
+        };
+        self.demand("the barrier's parties get their replies", |sim| {
+            let is_busy = |client| has_status(sim, client, RecipeStatus::Busy);
+            !APPLICATIONS.into_iter().any(is_busy)
+        })?;
+        for client in APPLICATIONS {
+            if has_status(&self.sim, client, RecipeStatus::Holding { token: None }) {
+                let path = "/barrier".into();
+                self.command(client, vec![RecipeCommand::Exit { path }]);
+            }
+        }
+        Ok(())
     }
 
     /// No job is gone but by its own verdict or by the operator, and each producer kept its order.
@@ -505,6 +525,11 @@ mod tests {
         let have_ended = |sim: &Sim| !crowds(sim).any(Crowd::is_putting);
         assert!(run.demand("the puts end", have_ended).is_ok());
         crowds(&run.sim).map(|it| it.stored.len()).sum::<usize>() == 40
+    }
+
+    #[test]
+    fn a_party_that_enters_after_the_last_release_still_leaves() {
+        assert_eq!(run(2_347_458_019_000_766, None, &mut String::new()), None);
     }
 
     #[test]
