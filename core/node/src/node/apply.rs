@@ -3,6 +3,7 @@
 //! Reusing the memory of a changed path (`spare_path`) saves 3.5 % of the instructions of `core/benches/step.rs`.
 
 use alloc::string::ToString;
+use alloc::vec::Vec;
 use core::mem;
 
 use super::Node;
@@ -17,6 +18,7 @@ use crate::raft::message::{Entry, Payload};
 use crate::request::{Error, Response, WatchCursor};
 use crate::service::command::{Applied, Asker, LogCommand, Origin, WriteRequest};
 use crate::service::machine::Machine;
+use crate::service::path;
 use crate::service::tree::Tree;
 use crate::service::znode_write::ZnodeWrite;
 use crate::wire::message::PeerMessage;
@@ -71,6 +73,9 @@ impl Node {
             };
             let cost = match &decoded {
                 Some(Ok(Decoded::Other(command))) => self.replica.machine.cost(command),
+                Some(Ok(Decoded::ZnodeWrite(write))) => {
+                    self.replica.machine.cost_of_ops(write.ops.all())
+                }
                 _ => self.replica.machine.cost_per_znode(),
             };
             if cost >= HIGH_COST && self.announce(index, cost) {
@@ -114,11 +119,15 @@ impl Node {
         if tree.is_cold() && from < last {
             let entries = (from.0..=last.0).map_while(|index| entries.get(Index(index)));
             let batch = entries.take(Tree::PREFETCH_BATCH);
-            let paths = batch.filter_map(|entry| match &entry.payload {
+            let written = Vec::from_iter(batch.filter_map(|entry| match &entry.payload {
                 Payload::Command(bytes) => wire::written_path(bytes),
                 _ => None,
-            });
-            tree.prefetch(paths, true);
+            }));
+            tree.prefetch(written.iter().map(|(path, _)| *path), true);
+            let children = written.iter().filter(|(_, changes_parent)| *changes_parent);
+            let mut parents = Vec::from_iter(children.map(|(child, _)| path::parent(child)));
+            parents.dedup();
+            tree.prefetch(parents.into_iter(), true);
         }
     }
 
@@ -206,7 +215,7 @@ impl Node {
         self.publish(index, applied);
     }
 
-    /// Applies a command that writes one znode, and which is most frequent. It was the last that the replica read.
+    /// Applies the most frequent kind of command. It was the last that the replica read.
     fn apply_znode_write(&mut self, index: Index, write: &ZnodeWrite<'_>) {
         let replica = &mut self.replica;
         if replica.config.has(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {

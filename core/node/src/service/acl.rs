@@ -45,7 +45,11 @@ pub fn stored(list: &[Acl], ids: &[Identity]) -> Result<Vec<Acl>, Error> {
 
 /// Whether the list equals `[Acl::open()]`, which would take two allocations to build.
 pub(crate) fn is_open(list: &[Acl]) -> bool {
-    matches!(list, [Acl { perms: Acl::ALL, scheme, id }] if scheme == "world" && id == "anyone")
+    matches!(list, [only] if is_open_entry(only.perms, &only.scheme, &only.id))
+}
+
+pub(crate) fn is_open_entry(perms: u32, scheme: &str, id: &str) -> bool {
+    perms == Acl::ALL && scheme == "world" && id == "anyone"
 }
 
 /// The first occurrence of each item, in order. A request can hold tens of thousands of them.

@@ -27,7 +27,7 @@ use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
 pub use crate::service::stored::{StoredStat, StoredZnode};
 use crate::service::tree::{self, Facts, Record, Tree};
-use crate::service::znode_write::{ZnodeOp, ZnodeWrite};
+use crate::service::znode_write::{ZnodeOps, ZnodeWrite};
 
 mod cleaning;
 mod cost;
@@ -86,8 +86,8 @@ pub(crate) struct Constants {
 enum Write<'a> {
     Plain(&'a WriteRequest),
     Extended(&'a Batch<Operation>),
-    /// An operation borrowed from the log, and memory for the path of its first change.
-    Borrowed(&'a ZnodeOp<'a>, String),
+    /// Operations borrowed from the log, and memory for the path of their first change.
+    Borrowed(&'a ZnodeOps<'a>, String),
 }
 
 impl Machine {
@@ -142,8 +142,8 @@ impl Machine {
         applied
     }
 
-    /// Applies the command of the log entry at `index`, as `apply` does, if it writes one znode. `ids` are the client's
-    /// identities, and `spare` is memory for the path of the first change.
+    /// Applies the command of the log entry at `index`, as `apply` does, if it writes znodes. `ids`
+    /// are the client's identities, and `spare` is memory for the path of the first change.
     pub(crate) fn apply_znode_write(
         &mut self,
         moment: (Index, u64),
@@ -153,7 +153,7 @@ impl Machine {
         spare: String,
     ) -> Applied {
         let attachment = (write.session, write.epoch, write.number);
-        let write = Write::Borrowed(&write.op, spare);
+        let write = Write::Borrowed(&write.ops, spare);
         self.write(moment, attachment, ids, write, changes)
     }
 
@@ -552,10 +552,13 @@ impl Machine {
             return Applied::Nothing;
         }
         let result = match write {
-            Write::Borrowed(op, spare) => {
+            Write::Borrowed(ops, spare) => {
                 let mut transaction = self.transaction(moment, session, ids, changes);
                 transaction.spare = spare;
-                transaction.znode_op(op)
+                match ops {
+                    ZnodeOps::One(op) => transaction.znode_op(op),
+                    ZnodeOps::Multi(ops) => Ok(transaction.znode_multi(ops)),
+                }
             }
             Write::Extended(operations) => {
                 let transaction = self.transaction(moment, session, ids, changes);

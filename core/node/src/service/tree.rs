@@ -50,6 +50,13 @@ pub(crate) enum Edit<'a> {
     },
 }
 
+/// A znode that has been removed.
+pub(crate) struct Taken {
+    pub(crate) record: Record,
+    pub(crate) facts: Facts,
+    pub(crate) data_len: usize,
+}
+
 use acls::Acls;
 pub(crate) use loader::Loader;
 pub use loader::RepackCursor;
@@ -395,7 +402,8 @@ impl Tree {
     /// Inserts a record, and returns the earlier record of the same path. A znode never changes its owner.
     pub(crate) fn put(&mut self, record: Record) -> Option<Record> {
         let Some((place, znode)) = self.find(record.path()) else {
-            self.put_new(record);
+            let (facts, data) = record.open();
+            self.put_new(&record, &facts, length(data));
             return None;
         };
         let (old, (facts, data)) = (znode.to_record(), record.open());
@@ -454,13 +462,13 @@ impl Tree {
         }
     }
 
-    /// Inserts the record of a new znode.
-    pub(crate) fn put_new(&mut self, record: Record) {
+    /// Inserts the record of a new znode, which holds these facts and this much data.
+    pub(crate) fn put_new(&mut self, record: &Record, facts: &Facts, data_len: usize) {
         debug_assert!(self.get(record.path()).is_none());
-        let (facts, data) = record.open();
-        self.count_in(record.borrow(), &facts, length(data));
-        self.index_by_owner(record.borrow(), &facts);
-        self.znodes.insert(record.borrow(), length(data));
+        debug_assert_eq!((record.facts(), length(record.data())), (*facts, data_len));
+        self.count_in(record.borrow(), facts, data_len);
+        self.index_by_owner(record.borrow(), facts);
+        self.znodes.insert(record.borrow(), data_len);
     }
 
     pub(crate) fn index_by_owner(&mut self, record: Record<&[u8]>, facts: &Facts) {
@@ -472,19 +480,24 @@ impl Tree {
     }
 
     /// Removes the record of `path`.
-    pub(crate) fn take(&mut self, path: &str) -> Option<Record> {
+    pub(crate) fn take(&mut self, path: &str) -> Option<Taken> {
         let (place, znode) = self.find(path)?;
-        let old = znode.to_record();
-        let (facts, data) = old.open();
-        self.znodes.remove(place, length(data));
+        let record = znode.to_record();
+        let (facts, data) = znode.open();
+        let data_len = length(data);
+        self.znodes.remove(place, data_len);
         if let Some(list) = self.list(facts.life()) {
             list.remove(key_at(facts.owner.0, path));
             self.index_bytes = self
                 .index_bytes
                 .saturating_sub(PER_INDEX_ENTRY + path.len() as u64);
         }
-        self.count_out(old.borrow(), &facts, length(data));
-        Some(old)
+        self.count_out(record.borrow(), &facts, data_len);
+        Some(Taken {
+            record,
+            facts,
+            data_len,
+        })
     }
 
     const fn list(&mut self, life: Life) -> Option<&mut Map<Owned>> {

@@ -1,30 +1,41 @@
-//! A `Command::Write` that creates, changes or deletes one znode, borrowed from the log. It is only another way to
-//! decode the command: `Machine::write` and `Transaction` apply the same rules to both forms.
+//! A `Command::Write` that changes znodes, borrowed from the log. It is only another way to decode
+//! the command: `Transaction` runs the operations of both forms as a [`ZnodeOp`].
 
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
+use core::{fmt, slice};
 
-use serde::Deserialize;
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
 
 use crate::base::id::{Index, SessionId};
-use crate::request::{Acl, CreateMode};
+use crate::request::{Acl, CreateMode, Op};
+use crate::service::acl;
 
-/// A write of one znode, as it lies in the log.
+/// A write of znodes, as it lies in the log.
 pub(crate) struct ZnodeWrite<'a> {
     pub(crate) session: SessionId,
     pub(crate) epoch: Index,
     pub(crate) number: u64,
     /// The encoded identities of the client.
     pub(crate) ids: &'a [u8],
-    pub(crate) op: ZnodeOp<'a>,
+    pub(crate) ops: ZnodeOps<'a>,
 }
 
-/// The first three variants of `request::Op`, borrowed.
-#[derive(Deserialize)]
+/// The first two variants of `WriteRequest`, borrowed.
+#[derive(Deserialize, PartialEq, Debug)]
+pub(crate) enum ZnodeOps<'a> {
+    One(#[serde(borrow)] ZnodeOp<'a>),
+    Multi(#[serde(borrow)] Vec<ZnodeOp<'a>>),
+}
+
+/// An [`Op`], borrowed.
+#[derive(Deserialize, PartialEq, Debug)]
 pub(crate) enum ZnodeOp<'a> {
     Create {
         path: &'a str,
         data: Option<&'a [u8]>,
-        acl: Vec<Acl>,
+        acl: AskedAcl<'a>,
         mode: CreateMode,
         stat: bool,
     },
@@ -37,4 +48,114 @@ pub(crate) enum ZnodeOp<'a> {
         data: Option<&'a [u8]>,
         version: i32,
     },
+    SetAcl {
+        path: &'a str,
+        acl: Cow<'a, [Acl]>,
+        version: i32,
+    },
+    Check {
+        path: &'a str,
+        version: i32,
+    },
+}
+
+/// The ACL of a create. Most are open, which takes no allocation to decode or to check.
+#[derive(PartialEq, Debug)]
+pub(crate) enum AskedAcl<'a> {
+    Open,
+    Other(Cow<'a, [Acl]>),
+}
+
+impl<'a> ZnodeOps<'a> {
+    pub(crate) fn all(&self) -> &[ZnodeOp<'a>] {
+        match self {
+            Self::One(op) => slice::from_ref(op),
+            Self::Multi(ops) => ops,
+        }
+    }
+}
+
+impl ZnodeOp<'_> {
+    /// The path, if the operation changes its parent too.
+    pub(crate) const fn child(&self) -> Option<&str> {
+        match self {
+            Self::Create { path, .. } | Self::Delete { path, .. } => Some(path),
+            _ => None,
+        }
+    }
+}
+
+impl<'a> From<&'a Op> for ZnodeOp<'a> {
+    fn from(op: &'a Op) -> Self {
+        match op {
+            Op::Create {
+                path,
+                data,
+                acl,
+                mode,
+                stat,
+            } => Self::Create {
+                path,
+                data: data.as_deref(),
+                acl: AskedAcl::of(acl),
+                mode: *mode,
+                stat: *stat,
+            },
+            &Op::Delete { ref path, version } => Self::Delete { path, version },
+            Op::SetData {
+                path,
+                data,
+                version,
+            } => Self::SetData {
+                path,
+                data: data.as_deref(),
+                version: *version,
+            },
+            Op::SetAcl { path, acl, version } => Self::SetAcl {
+                path,
+                acl: acl.into(),
+                version: *version,
+            },
+            &Op::Check { ref path, version } => Self::Check { path, version },
+        }
+    }
+}
+
+impl<'a> AskedAcl<'a> {
+    pub(crate) fn of(list: &'a [Acl]) -> Self {
+        if acl::is_open(list) {
+            Self::Open
+        } else {
+            Self::Other(list.into())
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for AskedAcl<'_> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(AclVisitor)
+    }
+}
+
+struct AclVisitor;
+
+impl<'de> Visitor<'de> for AclVisitor {
+    type Value = AskedAcl<'static>;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an ACL")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut entries: A) -> Result<Self::Value, A::Error> {
+        let is_single = entries.size_hint() == Some(1);
+        let mut list = Vec::new();
+        while let Some((perms, scheme, id)) = entries.next_element::<(u32, &str, &str)>()? {
+            if is_single && acl::is_open_entry(perms, scheme, id) {
+                return Ok(AskedAcl::Open);
+            }
+            let (scheme, id) = (scheme.into(), id.into());
+            list.push(Acl { perms, scheme, id });
+        }
+        Ok(AskedAcl::Other(list.into()))
+    }
 }

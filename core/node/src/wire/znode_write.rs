@@ -1,4 +1,4 @@
-//! The most frequent command: a write that creates, changes or deletes one znode. Each member reads
+//! The most frequent command: a write that creates, changes or deletes znodes. Each member reads
 //! each of them, so it is read without a copy, and written from borrowed parts. The bytes are those
 //! of `LogCommand::Write`.
 //!
@@ -15,12 +15,14 @@ use crate::base::id::{Index, SessionId};
 use crate::base::varint::Reader;
 use crate::request::Identity;
 use crate::service::command::WriteRequest;
-use crate::service::znode_write::ZnodeWrite;
+use crate::service::znode_write::{ZnodeOp, ZnodeOps, ZnodeWrite};
 
-/// The places of `LogCommand::Write` and `WriteRequest::Op` among their siblings, which postcard
-/// writes first.
+/// The places of `LogCommand::Write`, `WriteRequest::Op`, `Op::Create` and `Op::Delete` among their
+/// siblings, which postcard writes first.
 const WRITE: u8 = 3;
 const OP: u8 = 0;
+const CREATE: u8 = 0;
+const DELETE: u8 = 1;
 
 /// The smallest buffer that encoded commands share.
 const SHARED_BYTES: usize = 8 << 10;
@@ -31,29 +33,38 @@ const LARGE_BYTES: usize = 64 << 10;
 /// The most that the version, the kind and three varints need.
 const HEADER_BYTES: usize = 32;
 
-/// Reads a command that writes one znode. `None` for all others, and for bytes that are no command. The identities are
-/// found, but not checked.
+/// Reads a command that writes znodes. `None` for all others, and for bytes that are no command.
+/// The identities are found, but not checked.
 pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
-    let ([session, epoch, number], ids, op) = split(bytes)?;
-    let (op, []) = postcard::take_from_bytes(op).ok()? else {
+    let ([session, epoch, number], ids, request) = split(bytes)?;
+    let (ops, []) = postcard::take_from_bytes::<ZnodeOps<'_>>(request).ok()? else {
         return None;
     };
+    // A new ACL fires no watch, so `explain` learns of it only from the whole command.
+    let sets_acl = |op: &ZnodeOp<'_>| matches!(op, ZnodeOp::SetAcl { .. });
+    if ops.all().iter().any(sets_acl) {
+        return None;
+    }
     Some(ZnodeWrite {
         session: SessionId(session),
         epoch: Index(epoch),
         number,
         ids,
-        op,
+        ops,
     })
 }
 
-/// The path of a command with a single operation, without decoding the rest.
-pub(crate) fn written_path(bytes: &[u8]) -> Option<&str> {
-    let (_kind, path): (u8, &str) = postcard::from_bytes(split(bytes)?.2).ok()?;
-    Some(path)
+/// The path of a command with a single operation, and whether that changes the parent too. The
+/// rest is not decoded.
+pub(crate) fn written_path(bytes: &[u8]) -> Option<(&str, bool)> {
+    let [OP, op @ ..] = split(bytes)?.2 else {
+        return None;
+    };
+    let (kind, path) = postcard::from_bytes(op).ok()?;
+    Some((path, matches!(kind, CREATE | DELETE)))
 }
 
-/// The numbers that identify a write, its encoded identities, and its encoded operation.
+/// The numbers that identify a write, its encoded identities, and its encoded request.
 #[inline]
 fn split(bytes: &[u8]) -> Option<([u64; 3], &[u8], &[u8])> {
     let mut reader = Reader(body(format::COMMAND, bytes).ok()?);
@@ -68,9 +79,6 @@ fn split(bytes: &[u8]) -> Option<([u64; 3], &[u8], &[u8])> {
         reader.bytes(length)?;
     }
     let ids = &from_ids[..from_ids.len() - reader.0.len()];
-    if reader.number()? != u64::from(OP) {
-        return None;
-    }
     Some(([session, epoch, number], ids, reader.0))
 }
 
@@ -122,19 +130,35 @@ mod tests {
     use super::*;
     use crate::request::{Acl, CreateMode, Op};
     use crate::service::command::LogCommand;
-    use crate::service::znode_write::ZnodeOp;
     use crate::wire::{decode_log_command, encode_log_command};
 
     fn ops() -> impl Strategy<Value = Op> {
         let data = || proptest::option::of(proptest::collection::vec(any::<u8>(), 0..200));
         let bytes = |data: Option<Vec<u8>>| data.map(Bytes::from);
+        let reader = Acl {
+            perms: Acl::READ,
+            ..Acl::open()
+        };
+        let acls = || {
+            proptest::collection::vec(
+                prop::sample::select(vec![Acl::open(), reader.clone()]),
+                0..3,
+            )
+        };
         prop_oneof![
-            ("/\\PC{0,20}", data(), any::<bool>()).prop_map(move |(path, data, stat)| Op::Create {
+            ("/\\PC{0,20}", data(), acls(), any::<bool>()).prop_map(
+                move |(path, data, acl, stat)| Op::Create {
+                    path,
+                    data: bytes(data),
+                    acl,
+                    mode: CreateMode::Ttl { ms: 700 },
+                    stat,
+                }
+            ),
+            ("/\\PC{0,20}", acls(), any::<i32>()).prop_map(|(path, acl, version)| Op::SetAcl {
                 path,
-                data: bytes(data),
-                acl: vec![Acl::open()],
-                mode: CreateMode::Ttl { ms: 700 },
-                stat,
+                acl,
+                version
             }),
             ("/\\PC{0,20}", any::<i32>()).prop_map(|(path, version)| Op::Delete { path, version }),
             ("/\\PC{0,20}", data(), any::<i32>()).prop_map(move |(path, data, version)| {
@@ -149,36 +173,11 @@ mod tests {
         ]
     }
 
-    fn owned(op: ZnodeOp<'_>) -> Op {
-        let bytes = |data: Option<&[u8]>| data.map(Bytes::copy_from_slice);
-        match op {
-            ZnodeOp::Create {
-                path,
-                data,
-                acl,
-                mode,
-                stat,
-            } => Op::Create {
-                path: path.into(),
-                data: bytes(data),
-                acl,
-                mode,
-                stat,
-            },
-            ZnodeOp::Delete { path, version } => Op::Delete {
-                path: path.into(),
-                version,
-            },
-            ZnodeOp::SetData {
-                path,
-                data,
-                version,
-            } => Op::SetData {
-                path: path.into(),
-                data: bytes(data),
-                version,
-            },
-        }
+    fn requests() -> impl Strategy<Value = WriteRequest> {
+        prop_oneof![
+            ops().prop_map(WriteRequest::Op),
+            proptest::collection::vec(ops(), 0..4).prop_map(WriteRequest::Multi),
+        ]
     }
 
     #[test]
@@ -208,29 +207,37 @@ mod tests {
 
         #[test]
         fn borrowed_and_owned_commands_have_the_same_bytes(
-            op in ops(),
+            request in requests(),
             number in any::<u64>(),
             names in proptest::collection::vec("\\PC{0,9}", 0..4),
             cut in any::<prop::sample::Index>(),
         ) {
             let ids: Vec<Identity> = names.into_iter().map(|id| Identity { scheme: "ip".into(), id }).collect();
             let (session, epoch) = (SessionId(number / 3), Index(number / 2));
-            let request = WriteRequest::Op(op.clone());
             let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, &mut BytesMut::new());
-            let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request };
+            let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request: request.clone() };
             prop_assert_eq!(&bytes, &encode_log_command(&command));
 
             match read_znode_write(&bytes) {
                 Some(write) => {
                     prop_assert_eq!((write.session, write.epoch, write.number), (session, epoch, number));
                     prop_assert_eq!(read_identities(write.ids), Some(ids));
-                    prop_assert_eq!(owned(write.op), op);
+                    let expected = match &request {
+                        WriteRequest::Op(op) => ZnodeOps::One(op.into()),
+                        _ => ZnodeOps::Multi(request.operations().iter().map(ZnodeOp::from).collect()),
+                    };
+                    prop_assert_eq!(write.ops, expected);
                 }
                 None => {
-                    let is_check = matches!(op, Op::Check { .. });
-                    prop_assert!(is_check);
+                    let sets_acl = request.operations().iter().any(|op| matches!(op, Op::SetAcl { .. }));
+                    prop_assert!(sets_acl);
                 }
             }
+            let single = match &request {
+                WriteRequest::Op(op) => Some((op.path(), ZnodeOp::from(op).child().is_some())),
+                _ => None,
+            };
+            prop_assert_eq!(written_path(&bytes), single);
             // What is no command for the one reader is none for the other.
             let part = &bytes[..cut.index(bytes.len())];
             prop_assert!(decode_log_command(part).is_err() && read_znode_write(part).is_none());

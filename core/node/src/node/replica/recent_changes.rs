@@ -120,7 +120,7 @@ impl RecentChanges {
         }
     }
 
-    /// Keeps what a write of one znode did that was just applied.
+    /// Keeps what a write of znodes did that was just applied.
     pub(in crate::node) fn record_write(
         &mut self,
         at: Moment,

@@ -6,6 +6,7 @@ use crate::base::id::SessionId;
 use crate::request::{Op, Operation};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::service::path;
+use crate::service::znode_write::ZnodeOp;
 
 /// Hashing this many bytes counts as much as changing a znode.
 const BYTES_PER_COST: u64 = 16 << 10;
@@ -18,6 +19,12 @@ impl Machine {
     /// The work of a command, where 1 stands for changing a znode in a tree without quotas.
     pub(crate) fn cost(&self, command: &LogCommand) -> u64 {
         self.touched_znodes(command).max(1) * self.cost_per_znode()
+    }
+
+    /// Like [`Self::cost`], for a write of these operations.
+    pub(crate) fn cost_of_ops(&self, ops: &[ZnodeOp<'_>]) -> u64 {
+        let touched = self.with_parents(ops.len(), ops.iter().filter_map(ZnodeOp::child));
+        touched.max(1) * self.cost_per_znode()
     }
 
     /// With quotas, each change also searches its ancestors for one, and updates the usage.

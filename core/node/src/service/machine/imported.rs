@@ -76,10 +76,10 @@ impl Machine {
         let own = all.take_while(|owned| owned.owner() == id);
         let paths: Vec<String> = own.map(|owned| owned.path().into()).collect();
         for path in paths {
-            if let Some(record) = self.tree.take(&path) {
-                let mut facts = record.facts();
-                facts.has_ttl_like_session = true;
-                self.tree.put_new(Record::new(&path, &facts, record.data()));
+            if let Some(mut old) = self.tree.take(&path) {
+                old.facts.has_ttl_like_session = true;
+                self.tree
+                    .put(Record::new(&path, &old.facts, old.record.data()));
             }
         }
     }

@@ -63,7 +63,7 @@ impl Machine {
 
     fn take_over(&mut self, change: &MirroredChange, changes: &mut Vec<Change>) {
         let path = &*change.path;
-        let old = self.tree.take(path).map(|record| record.facts());
+        let old = self.tree.take(path).map(|old| old.facts);
         let new = change.znode.as_ref().map(|znode| {
             let record = self.record(&StoredZnode {
                 path,
@@ -72,7 +72,7 @@ impl Machine {
                 stat: znode.stat,
             });
             let facts = record.facts();
-            self.tree.put_new(record);
+            self.tree.put(record);
             facts
         });
         let kind = match (&old, &new) {

@@ -5,7 +5,6 @@ mod extensions;
 
 pub(super) use extensions::MAX_REMOVED;
 
-use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -23,7 +22,7 @@ use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
 use crate::service::quota::{self, Limits, Usage};
 use crate::service::tree::{Edit, Facts, Life, Place, Record, Tree};
-use crate::service::znode_write::ZnodeOp;
+use crate::service::znode_write::{AskedAcl, ZnodeOp};
 
 /// The changes of the tree by one log entry.
 pub(super) struct Transaction<'a> {
@@ -52,8 +51,8 @@ pub(super) struct Transaction<'a> {
 enum Undo {
     /// Puts the earlier record back.
     Put(Record),
-    /// Removes the record at this path.
-    Take(String),
+    /// Removes this new record.
+    Take(Record),
 }
 
 impl<'a> Transaction<'a> {
@@ -80,28 +79,7 @@ impl<'a> Transaction<'a> {
 
     /// Runs one operation. A failed operation changes nothing.
     pub(super) fn op(&mut self, op: &Op) -> Result<Response, Error> {
-        match op {
-            Op::Create {
-                path,
-                data,
-                acl,
-                mode,
-                stat,
-            } => self.create(path, data.as_deref(), acl, *mode, *stat),
-            Op::Delete { path, version } => self.delete(path, *version),
-            Op::SetData {
-                path,
-                data,
-                version,
-            } => self.set_data(path, data.as_deref(), *version),
-            Op::SetAcl { path, acl, version } => {
-                Ok(Response::Stat(self.set_acl(path, acl, *version)?))
-            }
-            Op::Check { path, version } => {
-                self.check(path, *version)?;
-                Ok(Response::Checked)
-            }
-        }
+        self.znode_op(&op.into())
     }
 
     /// Runs one operation, as [`Transaction::op`] does.
@@ -120,13 +98,25 @@ impl<'a> Transaction<'a> {
                 data,
                 version,
             } => self.set_data(path, *data, *version),
+            ZnodeOp::SetAcl { path, acl, version } => {
+                Ok(Response::Stat(self.set_acl(path, acl, *version)?))
+            }
+            ZnodeOp::Check { path, version } => {
+                self.check(path, *version)?;
+                Ok(Response::Checked)
+            }
         }
     }
 
     /// Runs all operations or none; each sees the changes of those before. After a failure the results are
     /// errors: `Error::Ok` before the failed operation, `RuntimeInconsistency` after it.
     pub(super) fn multi(self, ops: &[Op]) -> Response {
-        Response::Multi(self.all(ops, |transaction, op| transaction.op(op)))
+        self.znode_multi(&Vec::from_iter(ops.iter().map(ZnodeOp::from)))
+    }
+
+    /// Runs all operations or none, as [`Transaction::multi`] does.
+    pub(super) fn znode_multi(self, ops: &[ZnodeOp<'_>]) -> Response {
+        Response::Multi(self.all(ops, |transaction, op| transaction.znode_op(op)))
     }
 
     /// Runs the operations of a multi, and rolls them all back if one fails.
@@ -136,7 +126,7 @@ impl<'a> Transaction<'a> {
         mut run: impl FnMut(&mut Self, &T) -> Result<Response, Error>,
     ) -> Vec<Result<Response, Error>> {
         let changes_before = self.changes.len();
-        self.journal = Some(Vec::new());
+        self.journal = Some(Vec::with_capacity(ops.len()));
         self.deferred = Some(BTreeMap::new());
         let mut results = Vec::with_capacity(ops.len());
         for op in ops {
@@ -192,7 +182,7 @@ impl<'a> Transaction<'a> {
         &mut self,
         asked: &str,
         data: Option<&[u8]>,
-        acl: &[Acl],
+        acl: &AskedAcl<'_>,
         mode: CreateMode,
         stat: bool,
     ) -> Result<Response, Error> {
@@ -200,10 +190,9 @@ impl<'a> Transaction<'a> {
         if !path::is_plausible(asked) {
             return Err(Error::BadArguments);
         }
-        let acl = if acl::is_open(acl) {
-            Cow::Borrowed(acl)
-        } else {
-            Cow::Owned(acl::stored(acl, self.ids)?)
+        let acl = match acl {
+            AskedAcl::Open => None,
+            AskedAcl::Other(list) => Some(acl::stored(list, self.ids)?),
         };
         let parent_path = path::parent(asked);
         let (place, mut parent) = self.find(parent_path).ok_or(Error::NoNode)?;
@@ -242,15 +231,11 @@ impl<'a> Transaction<'a> {
             mtime_ms: self.now_ms,
             owner: life.owner(),
             has_ttl_like_session: life.is_ttl_like_session(),
-            acl: 0,
+            acl: acl.map_or(0, |list| self.tree.acl_number(&list)),
             ..Facts::default()
         };
         self.set_facts(parent_path, place, parent);
-        let facts = Facts {
-            acl: self.tree.acl_number(&acl),
-            ..facts
-        };
-        self.put_new(Record::new(&path, &facts, data));
+        self.put_new(&path, &facts, data);
         self.count(&path, more);
         self.begin_usage(&path);
         self.changed(EventKind::NodeCreated, &path, facts.acl);
@@ -298,13 +283,14 @@ impl<'a> Transaction<'a> {
         if !path::is_plausible(path) || path::is_system(path) {
             return Err(Error::BadArguments);
         }
-        self.permit(&self.facts(path::parent(path))?, Acl::DELETE)?;
+        let parent = self.find(path::parent(path)).ok_or(Error::NoNode)?;
+        self.permit(&parent.1, Acl::DELETE)?;
         let facts = self.facts(path)?;
         expect(version, facts.version)?;
         if facts.num_children != 0 {
             return Err(Error::NotEmpty);
         }
-        self.remove(path);
+        self.remove_child(path, Some(parent));
         Ok(Response::Deleted)
     }
 
@@ -398,8 +384,14 @@ impl<'a> Transaction<'a> {
     }
 
     fn write_facts(&mut self, path: &str, facts: &Facts) {
-        if let Some(znode) = self.tree.get(path) {
-            self.put(Record::new(path, facts, znode.data()));
+        let Some((place, znode)) = self.tree.find(path) else {
+            return;
+        };
+        let (old, data) = znode.open();
+        if old.acl == facts.acl {
+            self.change(place, facts, Edit::Metadata);
+        } else {
+            self.put(Record::new(path, facts, data));
         }
     }
 
@@ -421,26 +413,31 @@ impl<'a> Transaction<'a> {
 
     /// Removes a znode that has no children.
     fn remove(&mut self, path: &str) {
+        self.remove_child(path, self.find(path::parent(path)));
+    }
+
+    /// Like `remove`, given what `find` has returned for the parent.
+    fn remove_child(&mut self, path: &str, parent: Option<(Option<Place>, Facts)>) {
         let parent_path = path::parent(path);
         let mut parent_acl = 0;
-        if let Some((place, mut parent)) = self.find(parent_path) {
+        if let Some((place, mut parent)) = parent {
             parent_acl = parent.acl;
             parent.num_children = parent.num_children.saturating_sub(1);
             parent.pzxid = self.zxid;
             self.set_facts(parent_path, place, parent);
         }
         let old = self.tree.take(path);
-        let (facts, data) = match &old {
-            Some(old) => old.open(),
-            None => (Facts::default(), None),
-        };
+        let (facts, data_len) = old
+            .as_ref()
+            .map(|it| (it.facts, it.data_len))
+            .unwrap_or_default();
         let acl = self.take_deferred(path).unwrap_or(facts).acl;
         let less = Usage {
             count: -1,
-            bytes: -length(data),
+            bytes: -(data_len as i64),
         };
         if let (Some(journal), Some(old)) = (&mut self.journal, old) {
-            journal.push(Undo::Put(old));
+            journal.push(Undo::Put(old.record));
         }
         self.count(path, less);
         self.changed(EventKind::NodeDeleted, path, acl);
@@ -514,11 +511,13 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    fn put_new(&mut self, record: Record) {
+    fn put_new(&mut self, path: &str, facts: &Facts, data: Option<&[u8]>) {
+        let record = Record::new(path, facts, data);
+        self.tree
+            .put_new(&record, facts, data.map_or(0, <[u8]>::len));
         if let Some(journal) = &mut self.journal {
-            journal.push(Undo::Take(record.path().into()));
+            journal.push(Undo::Take(record));
         }
-        self.tree.put_new(record);
     }
 
     fn roll_back(&mut self) {
@@ -526,7 +525,7 @@ impl<'a> Transaction<'a> {
         for undo in self.journal.take().unwrap_or_default().into_iter().rev() {
             match undo {
                 Undo::Put(record) => drop(self.tree.put(record)),
-                Undo::Take(path) => drop(self.tree.take(&path)),
+                Undo::Take(record) => drop(self.tree.take(record.path())),
             }
         }
     }

@@ -71,6 +71,22 @@ pub(super) struct Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
+    /// A record that shares nothing yet.
+    #[inline]
+    fn whole(record: Record<&'a [u8]>) -> Self {
+        let (key, tail) = record::split(record.0);
+        Self {
+            front: &record.0[..record.0.len() - tail.len() - key.rest.len()],
+            prefix: &[],
+            suffix: key.rest,
+            tail,
+        }
+    }
+
+    const fn record_len(self) -> usize {
+        self.front.len() + self.prefix.len() + self.suffix.len() + self.tail.len()
+    }
+
     #[inline]
     pub(super) fn path_from(self, start: usize) -> &'a [u8] {
         &self.suffix[start - self.prefix.len()..]
@@ -238,6 +254,12 @@ impl Block {
         slots[..self.len() - 1].partition_point(|&slot| self.compare(slot, key).is_lt())
     }
 
+    /// Whether `key` lies between the base and the last entry, so that no other block can have it.
+    #[inline]
+    pub(super) fn spans(&self, key: Key<'_>) -> bool {
+        self.len > 0 && self.key() <= key && self.compare(self.len() - 1, key).is_ge()
+    }
+
     pub(super) fn has_room(&self, record: Record<&[u8]>) -> bool {
         self.len == 0 || self.len() < SLOTS && self.entry_bytes as usize + record.0.len() < BYTES
     }
@@ -251,30 +273,57 @@ impl Block {
 
     /// Inserts a record, for which there must be room.
     pub(super) fn insert(&mut self, slot: usize, record: Record<&[u8]>, data_len: usize) {
-        let (key, tail) = record::split(record.0);
-        let (front, rest) = record
-            .0
-            .split_at(record.0.len() - tail.len() - key.rest.len());
+        let entry = Entry::whole(record);
+        self.put(slot, entry, tag(hash::of_bytes(entry.suffix)), data_len);
+    }
+
+    /// Inserts an entry whose prefix is also one of the base.
+    fn put(&mut self, slot: usize, entry: Entry<'_>, tag: u8, data_len: usize) {
         // A large record stays in one piece, so that hashing it needs no copy.
-        let shareable = if record.0.len() < BYTES {
-            directory(key.rest)
+        let shareable = if entry.record_len() < BYTES {
+            directory(entry.suffix)
         } else {
             &[]
         };
-        let shared = prefix::shared(shareable, self.key().rest);
+        let known = entry.prefix.len();
+        let shared = known + prefix::shared(shareable, &self.key().rest[known..]);
         let shared = if shared < WORTH_SHARING { 0 } else { shared };
         let mut number = varint::Numbers::<{ varint::LONGEST }>::new();
         number.put(shared as u64);
 
         let (at, len) = (self.start(slot), self.len());
-        self.splice(slot, at..at, &[number.bytes(), front, &rest[shared..]]);
+        let suffix = entry.path_from(shared);
+        self.splice(
+            slot,
+            at..at,
+            &[number.bytes(), entry.front, suffix, entry.tail],
+        );
         self.tags.copy_within(slot..len, slot + 1);
         self.starts.copy_within(slot..len, slot + 1);
-        self.tags[slot] = tag(hash::of_bytes(key.rest));
+        self.tags[slot] = tag;
         self.starts[slot] = (at - self.base_len as usize) as u16;
         self.len += 1;
         self.data_bytes += data_len as u32;
         self.paths = Paths::default();
+    }
+
+    /// Moves the entries from slot `middle` on into a new block, whose base is the first of them.
+    /// They share at least as much with that path as with the old base, so they always fit.
+    pub(super) fn split_off(&mut self, middle: usize) -> Self {
+        let first = self.entry(middle);
+        let base = Key {
+            first: self.depth.into(),
+            rest: &[first.prefix, first.suffix].concat(),
+        };
+        let mut right = Self::new(base, self.used() - self.start(middle));
+        for slot in middle..self.len() {
+            let entry = self.entry(slot);
+            right.put(right.len(), entry, self.tags[slot], entry.data_len());
+        }
+        right.shrink();
+        self.remove(middle..self.len(), right.data_bytes as usize);
+        self.shrink();
+        right
     }
 
     /// Removes entries that have this much data together.

@@ -80,7 +80,7 @@ mod tests {
             assert_eq!(found, paths.get(&path).map(String::as_str));
             if rng.below(3) == 0 {
                 if tree.take(&path).is_none() {
-                    tree.put_new(Record::new(&path, &Facts::default(), None));
+                    tree.put(Record::new(&path, &Facts::default(), None));
                     paths.insert(path);
                 } else {
                     paths.remove(&path);

@@ -15,6 +15,8 @@ use crate::base::map::{Item, Key, Map};
 
 /// The bytes that are repacked at once: about a millisecond of work.
 const REPACK_BYTES: usize = 512 << 10;
+/// The znodes of a packed block. With no slot to spare, the first create in each would split it.
+const PACKED_SLOTS: usize = SLOTS - 1;
 /// The share of the old znodes that may be in memory twice, as a divisor.
 const COPIED_SHARE: usize = 8;
 /// The znodes of an empty tree, which are never worth a merge.
@@ -179,7 +181,7 @@ impl Loader {
 pub struct RepackCursor(u64, Vec<u8>);
 
 impl Tree {
-    /// Replaces some blocks by full ones, which changes nothing but the memory that they need.
+    /// Replaces some blocks by nearly full ones, which changes only the memory that they need.
     pub(crate) fn repack(
         &mut self,
         RepackCursor(first, rest): RepackCursor,
@@ -220,13 +222,15 @@ struct Packer {
 impl Packer {
     fn push(&mut self, record: Record<&[u8]>, data_len: usize) {
         let key = record.key();
-        let is_full = |it: &Block| it.key().first != key.first || !it.has_room(record);
+        let is_full = |it: &Block| {
+            it.key().first != key.first || it.len() == PACKED_SLOTS || !it.has_room(record)
+        };
         if self.open.as_ref().is_some_and(is_full) {
             self.close();
         }
         let block = self
             .open
-            .get_or_insert_with(|| Block::new(key, SLOTS * record.0.len()));
+            .get_or_insert_with(|| Block::new(key, PACKED_SLOTS * record.0.len()));
         block.insert(block.len(), record, data_len);
     }
 

@@ -59,7 +59,7 @@ fn write(tree: &mut Tree, model: &mut Model, rng: &mut Rng, path: String, delete
         ..Facts::default()
     };
     if rng.below(100) < delete_percent {
-        assert_eq!(tree.take(&path), model.remove(&key));
+        assert_eq!(tree.take(&path).map(|it| it.record), model.remove(&key));
     } else if rng.chance(300)
         && let Some((place, znode)) = tree.find(&path)
     {
@@ -176,7 +176,7 @@ fn blocks_stay_well_filled_in_any_order_and_after_deletes() {
         let mut tree = Tree::new();
         let numbers = || (0..5_000).map(|it| it * stride % 5_000);
         for number in numbers() {
-            tree.put_new(Record::new(
+            tree.put(Record::new(
                 &format!("/{number:04}"),
                 &Facts::default(),
                 None,
@@ -188,4 +188,21 @@ fn blocks_stay_well_filled_in_any_order_and_after_deletes() {
         }
         assert!(tree.znodes.blocks.len() < 500 / 2, "{stride}");
     }
+}
+
+#[test]
+fn a_packed_block_takes_a_create_without_a_split() {
+    let create =
+        |tree: &mut Tree, path: String| tree.put(Record::new(&path, &Facts::default(), None));
+    let mut tree = Tree::new();
+    for number in 0..3_000 {
+        create(&mut tree, format!("/{:04}", number * 7 % 3_000));
+    }
+    assert!(tree.repack(RepackCursor::default()).is_none());
+    let blocks = tree.znodes.blocks.len();
+    assert_eq!(blocks, 3_000 / (SLOTS - 1));
+    for number in (0..3_000).step_by(SLOTS) {
+        create(&mut tree, format!("/{number:04}-new"));
+    }
+    assert_eq!(tree.znodes.blocks.len(), blocks);
 }

@@ -20,8 +20,8 @@ pub(super) struct Znodes {
     pub(super) blocks: Map<Block>,
     len: usize,
     guesses: Guesses,
-    /// The block of the last removal. The next one is often there too.
-    shrunk: map::Place,
+    /// The block of the last insert or removal. The next one is often there too.
+    recent: map::Place,
 }
 
 /// Where a znode is, until the tree changes. It saves a second search.
@@ -43,19 +43,15 @@ impl Znodes {
             Some((Place { block: place, slot }, Znode { block, slot }))
         };
         let guess = self.guesses.of(hash);
-        if let Some(place) = guess.as_ref().and_then(Guess::place)
-            && let Some(found) = self.blocks.at(place).and_then(|it| within(place, it))
-        {
+        let guessed = guess.as_ref().and_then(Guess::place);
+        let within_hint = |place| within(place, self.blocks.at(place)?);
+        if let Some(found) = guessed.and_then(within_hint) {
             return Some(found);
         }
-        if let Some(found) = self
-            .blocks
-            .at(self.shrunk)
-            .and_then(|it| within(self.shrunk, it))
-        {
+        if let Some(found) = within_hint(self.recent) {
             return Some(found);
         }
-        let (place, block) = self.block_for(record::key(path))?;
+        let (place, block) = self.block_near(guessed, record::key(path))?;
         if let Some(guess) = guess {
             guess.keep(place);
         }
@@ -95,6 +91,19 @@ impl Znodes {
         found.filter(|(_, block)| block.key().first == key.first)
     }
 
+    /// Like [`Self::block_for`], but without a search if the guessed or the recent block is right.
+    fn block_near(
+        &self,
+        guessed: Option<map::Place>,
+        key: Key<'_>,
+    ) -> Option<(map::Place, &Block)> {
+        let spanning = |place| Some((place, self.blocks.at(place).filter(|it| it.spans(key))?));
+        guessed
+            .and_then(spanning)
+            .or_else(|| spanning(self.recent))
+            .or_else(|| self.block_for(key))
+    }
+
     /// The znodes from `key` on.
     pub(super) fn range<'a>(&'a self, key: Key<'_>) -> impl Iterator<Item = Znode<'a>> + use<'a> {
         let (from, before) = self
@@ -116,7 +125,8 @@ impl Znodes {
     /// Inserts the record of a new znode.
     pub(super) fn insert(&mut self, record: Record<&[u8]>, data_len: usize) {
         let key = record.key();
-        let Some((place, block)) = self.block_for(key) else {
+        let guess = self.guesses.of(hash::of_bytes(key.rest));
+        let Some((place, block)) = self.block_near(guess.and_then(|it| it.place()), key) else {
             // This base leaves room for siblings with smaller names.
             return self.start_block(
                 Key {
@@ -132,6 +142,7 @@ impl Znodes {
             self.blocks
                 .update(place, |it| it.insert(slot, record, data_len));
             self.len += 1;
+            self.recent = place;
         } else if slot == len && len < SLOTS {
             self.start_block(key, record, data_len);
         } else {
@@ -143,7 +154,9 @@ impl Znodes {
             } else {
                 len / 2
             };
-            self.split(place, middle);
+            let right = self.blocks.update(place, |it| it.split_off(middle));
+            self.blocks.insert(right);
+            self.guesses.grown(self.len);
             self.insert(record, data_len);
         }
     }
@@ -156,37 +169,11 @@ impl Znodes {
         self.guesses.grown(self.len);
     }
 
-    /// Moves a block's znodes from slot `middle` on into a new block.
-    fn split(&mut self, place: map::Place, middle: usize) {
-        let moved = self.blocks.update(place, |block| {
-            let moved: Vec<_> = Znode::all_in(block)
-                .skip(middle)
-                .map(Znode::to_record)
-                .collect();
-            let data_len = moved.iter().filter_map(Record::data).map(<[u8]>::len).sum();
-            block.remove(middle..block.len(), data_len);
-            block.shrink();
-            moved
-        });
-        let room = moved.iter().map(|it| it.0.len()).sum();
-        self.blocks.insert(Block::new(moved[0].key(), room));
-        self.reinsert(&moved);
-        self.guesses.grown(self.len);
-    }
-
-    /// Under another base, the records may need more room than before, and so further blocks.
-    fn reinsert(&mut self, records: &[Record]) {
-        self.len -= records.len();
-        for record in records {
-            self.insert(record.borrow(), record.data().map_or(0, <[u8]>::len));
-        }
-    }
-
     pub(super) fn remove(&mut self, Place { block: place, slot }: Place, data_len: usize) {
         self.blocks
             .update(place, |it| it.remove(slot..slot + 1, data_len));
         self.len -= 1;
-        self.shrunk = place;
+        self.recent = place;
         let Some(block) = self.blocks.at(place).filter(|it| it.len() <= SPARSE) else {
             return;
         };
@@ -195,7 +182,15 @@ impl Znodes {
         if block.len() == 0 || slot > 0 && previous().is_some_and(|(_, it)| it.can_absorb(block)) {
             let block = block.clone();
             self.blocks.remove(block.key());
-            self.reinsert(&Vec::from_iter(Znode::all_in(&block).map(Znode::to_record)));
+            self.len -= block.len();
+            // Under another base, the records may need more room, and so further blocks.
+            let mut buffer = Vec::new();
+            for slot in 0..block.len() {
+                self.insert(
+                    block.record(slot, &mut buffer),
+                    block.entry(slot).data_len(),
+                );
+            }
         }
     }
 

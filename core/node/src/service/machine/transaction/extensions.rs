@@ -5,8 +5,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Transaction;
-use crate::request::{Acl, Batch, Error, Op, Operation, Response};
+use crate::request::{Acl, Batch, Error, Operation, Response};
 use crate::service::path;
+use crate::service::znode_write::AskedAcl;
 
 /// Limit on the znodes that the recursive removals of one transaction delete. A short request could otherwise hold up every
 /// member for seconds. All members must agree on it, so changing it needs a new feature level.
@@ -39,14 +40,7 @@ impl Transaction<'_> {
                 mode,
                 stat,
             } if !mode.is_sequential() => {
-                let create = Op::Create {
-                    path: path.clone(),
-                    data: data.clone(),
-                    acl: acl.clone(),
-                    mode: *mode,
-                    stat: *stat,
-                };
-                match self.op(&create) {
+                match self.create(path, data.as_deref(), &AskedAcl::of(acl), *mode, *stat) {
                     Err(Error::NodeExists) => Ok(Response::Created {
                         path: path.clone(),
                         stat: None,
