@@ -354,7 +354,7 @@ impl Node {
         self.data_at(self.replica.now, conn, path)
     }
 
-    /// The long reply that a [`NodeOutput::DeferredReply`] announces. The driver takes it before
+    /// The reply that a [`NodeOutput::DeferredReply`] announces. The driver takes it before
     /// the next step, and holds back the connection's later outputs until it has built and sent it.
     pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
         self.clients.take_deferred(conn)

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use crate::base::id::NodeId;
 use crate::base::time::Time;
 use crate::config::NodeConfig;
-use crate::node::{Boot, Node, NodeInput};
+use crate::node::{Boot, Node, NodeInput, NodeOutput};
 
 #[allow(deprecated)]
 pub use crate::compat::{
@@ -143,7 +143,12 @@ pub fn replay_calls(trace: &CallTrace, only: Option<NodeId>) -> Result<Replayed,
                     return Err(Divergence::NotBooted { step });
                 };
                 node.handle(*now, inputs.iter().cloned(), &mut out);
-                out.clear();
+                for output in out.drain(..) {
+                    // Each of these holds a frozen copy of the state until it is taken.
+                    if let NodeOutput::DeferredReply { conn, .. } = output {
+                        node.take_deferred(conn);
+                    }
+                }
                 calls += 1;
                 if let Some(recorded) = *digest {
                     let found = node.digest();

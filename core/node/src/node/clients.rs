@@ -20,7 +20,7 @@ mod tree_limit;
 mod watches;
 mod write;
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -75,7 +75,7 @@ pub(super) struct Clients {
     /// Replies of this many bytes or more are left to the driver.
     defers_from: Option<usize>,
     /// The replies that the driver has yet to take, oldest first.
-    deferred: Vec<(ConnId, Deferred)>,
+    deferred: VecDeque<(ConnId, Deferred)>,
     rates: Rates,
     /// Whether clients may only delete, because the members' disks have no room for more.
     only_deletes: bool,
@@ -115,7 +115,7 @@ impl Clients {
             held_events: BTreeMap::new(),
             checked: 0,
             defers_from: None,
-            deferred: Vec::new(),
+            deferred: VecDeque::new(),
             rates: Rates::default(),
             only_deletes: false,
             tree_limit: TreeLimit::new(),

@@ -177,8 +177,8 @@ pub enum NodeInput {
     ProbeLeader,
     /// Plants a flaw. It has no effect without the feature `planted`.
     Plant(Flaw),
-    /// The driver builds the replies to reads of about this many bytes or more itself: see
-    /// [`Node::take_deferred`](crate::node::Node::take_deferred).
+    /// The driver builds the replies to reads of about this many bytes or more itself, and to some
+    /// shorter lists: see [`Node::take_deferred`](crate::node::Node::take_deferred).
     DeferRepliesFrom(u32),
     /// A request of more than `SHORT_REQUEST_BYTES` is arriving. The node warns its peers, so the
     /// driver must let it send before passing the request on.

@@ -30,31 +30,13 @@ pub(super) struct Delivery<'a> {
 impl Delivery<'_> {
     /// Delivers an output for a connection, or queues it behind a reply that is being built.
     pub(super) fn take(&mut self, conn: ConnId, output: NodeOutput) -> Result<(), String> {
+        if let NodeOutput::DeferredReply { tag, .. } = output {
+            return self.take_deferred(conn, tag);
+        }
         let Some(client) = self.clients.get_mut(&conn) else {
             return Ok(());
         };
         match &output {
-            NodeOutput::DeferredReply { tag, .. } => {
-                let deferred = self.shared.node.borrow_mut().take_deferred(conn);
-                if let (Some(deferred), Some(builder)) = (deferred, self.builder) {
-                    let job = Job {
-                        conn,
-                        deferred,
-                        reader: client.sink.reader(*tag),
-                        config: config_znode::stored(&self.shared.node),
-                        encoder: client.sink.encoder(*tag),
-                        listing_encoder: client.sink.listing_encoder().map(|it| (it, *tag)),
-                    };
-                    if !builder.build(job) {
-                        return Err(
-                            "the thread for long replies panicked; this is a bug, please report it"
-                                .into(),
-                        );
-                    }
-                    client.behind.push_back(output);
-                    return Ok(());
-                }
-            }
             NodeOutput::Hangup { reason, .. } if closes_at_once((*reason).into()) => {}
             _ if !client.behind.is_empty() => {
                 client.behind.push_back(output);
@@ -69,6 +51,49 @@ impl Delivery<'_> {
             self.clients.remove(&conn);
         }
         Ok(())
+    }
+
+    /// Builds a reply from a frozen state: a long one on the builder's thread, a short one here.
+    fn take_deferred(&mut self, conn: ConnId, tag: u64) -> Result<(), String> {
+        let deferred = self.shared.node.borrow_mut().take_deferred(conn);
+        let (Some(deferred), Some(client)) = (deferred, self.clients.get_mut(&conn)) else {
+            return Ok(());
+        };
+        if let Some(builder) = self.builder.filter(|_| deferred.is_long()) {
+            let job = Job {
+                conn,
+                deferred,
+                reader: client.sink.reader(tag),
+                config: config_znode::stored(&self.shared.node),
+                encoder: client.sink.encoder(tag),
+                listing_encoder: client.sink.listing_encoder().map(|it| (it, tag)),
+            };
+            if !builder.build(job) {
+                return Err(
+                    "the thread for long replies panicked; this is a bug, please report it".into(),
+                );
+            }
+            client
+                .behind
+                .push_back(NodeOutput::DeferredReply { conn, tag });
+            return Ok(());
+        }
+        if client.behind.is_empty()
+            && let Some(listing) = deferred.listing().filter(config_znode::spares)
+            && client.sink.listing(tag, &listing)
+        {
+            answered(client, &self.now);
+            client.sink.flush();
+            return Ok(());
+        }
+        let (reply, cause) = deferred.reply_with_cause();
+        let output = NodeOutput::Reply {
+            conn,
+            tag,
+            reply,
+            cause,
+        };
+        self.take(conn, output)
     }
 
     /// Delivers the replies that have been built, and what waited for them.

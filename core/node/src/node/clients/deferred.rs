@@ -1,4 +1,5 @@
-//! Long replies, which the driver builds from a frozen state while the node goes on.
+//! Replies that the driver builds from a frozen state: long ones while the node goes on, and
+//! shorter lists at once, without a copy of each name.
 // See docs/design-rules.md#flow-control.
 
 use alloc::vec::Vec;
@@ -14,8 +15,11 @@ use crate::node::io::NodeOutput;
 use crate::node::listing::Listing;
 use crate::node::replica::Replica;
 use crate::node::replica::reads::multi_read;
-use crate::request::{Batch, Query, Read, Reply, Request, Response};
+use crate::request::{Batch, Query, Read, ReadKind, Reply, Request, Response};
 use crate::service::machine::Machine;
+
+/// Copying a list of this size costs about as much as one write to a frozen tree.
+const BYTES_PER_FROZEN_WRITE: usize = 64 * flow::NAME_BYTES;
 
 /// A read, and the state at its turn.
 #[derive(Clone)]
@@ -28,9 +32,17 @@ pub struct Deferred {
     /// The queries that narrow down the results of `reads`, if any.
     queries: Vec<Query>,
     is_multi: bool,
+    is_long: bool,
 }
 
 impl Deferred {
+    /// Whether the reply takes so long to build that other clients should not wait for it.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_long(&self) -> bool {
+        self.is_long
+    }
+
     /// Builds the reply. This can take long, and may run on any thread.
     #[must_use]
     pub fn reply(self) -> Reply {
@@ -71,14 +83,30 @@ impl Clients {
         self.defers_from = Some(bytes as usize);
     }
 
-    /// Whether the driver builds the reply to these reads.
+    /// Whether the driver builds the reply to these reads on another thread.
     pub(super) fn is_long(&self, reads: &[Read], replica: &Replica) -> bool {
         let bytes = |read| flow::read_bytes(read, replica.machine.tree());
         self.defers_from
             .is_some_and(|from| from <= reads.iter().map(bytes).sum())
     }
 
-    /// Leaves a reply that is due to the driver, if it is long. Returns whether it is.
+    /// Whether freezing the tree for this list is cheaper than copying its names. The entries that
+    /// this step still applies would copy what they change.
+    fn is_cheaper_frozen(&self, conn: ConnId, read: &Read, replica: &Replica) -> bool {
+        let backlog = replica
+            .raft
+            .applicable()
+            .0
+            .saturating_sub(replica.applied.index.0);
+        let worthwhile = (backlog + 1).saturating_mul(BYTES_PER_FROZEN_WRITE as u64);
+        self.defers_from.is_some()
+            && read.kind == ReadKind::Children
+            && flow::read_bytes(read, replica.machine.tree()) as u64 >= worthwhile
+            // Without a lease, the reply would hold on to the copy until the next renewal.
+            && self.conns.get(&conn).is_some_and(|it| it.lease.allows(replica.now))
+    }
+
+    /// Leaves a reply that is due to the driver, if that pays. Returns whether it does.
     pub(super) fn defer(
         &mut self,
         (conn, session): (ConnId, SessionId),
@@ -105,7 +133,9 @@ impl Clients {
             }
             _ => return false,
         };
-        if !self.is_long(reads, replica)
+        let is_long = self.is_long(reads, replica);
+        let is_plain = !is_multi && queries.is_empty();
+        if !(is_long || is_plain && self.is_cheaper_frozen(conn, &reads[0], replica))
             || !is_multi && !self.watch_unread(conn, &reads[0], ids.all(), replica)
         {
             return false;
@@ -118,14 +148,15 @@ impl Clients {
             reads: reads.to_vec(),
             queries: queries.to_vec(),
             is_multi,
+            is_long,
         };
-        self.deferred.push((conn, deferred));
+        self.deferred.push_back((conn, deferred));
         replica.out.push(NodeOutput::DeferredReply { conn, tag });
         true
     }
 
     pub(in crate::node) fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
         let place = self.deferred.iter().position(|(of, _)| *of == conn)?;
-        Some(self.deferred.remove(place).1)
+        Some(self.deferred.remove(place)?.1)
     }
 }

@@ -510,3 +510,24 @@ fn a_deferred_reply_shows_the_state_at_its_turn() {
     assert_eq!(alone.events(), ["1 NodeChildrenChanged /a"]);
     assert_eq!(deferred.reply().result, expected);
 }
+
+#[test]
+fn a_list_is_left_to_the_driver_once_that_is_cheaper_than_a_copy() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    alone.step(vec![NodeInput::DeferRepliesFrom(1 << 20)]);
+    alone.ask(conn, write("create /a")).unwrap();
+    for count in 1..=64 {
+        alone
+            .ask(conn, write(&format!("create /a/{count}")))
+            .unwrap();
+        let list = NodeInput::client(conn, 1, read(ReadKind::Children, "/a", true));
+        alone.node.handle(alone.now, [list], &mut Vec::new());
+        let deferred = alone.node.take_deferred(conn);
+        let listed = deferred.map(|it| (it.is_long(), it.listing().unwrap().names().count()));
+        assert_eq!(listed, (count == 64).then_some((false, 64)));
+    }
+    alone.events();
+    alone.ask(conn, write("delete /a/1")).unwrap();
+    assert_eq!(alone.events(), ["1 NodeChildrenChanged /a"]);
+}

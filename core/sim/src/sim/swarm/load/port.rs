@@ -275,24 +275,25 @@ impl Port {
     ) -> usize {
         let (id, due, output, work) = match output {
             NodeOutput::DeferredReply { conn, tag } => {
-                let Some((reply, cause)) = node.take_deferred(conn).map(|it| it.reply_with_cause())
-                else {
+                let Some(deferred) = node.take_deferred(conn) else {
                     return 0;
                 };
+                let is_long = deferred.is_long();
+                let (reply, cause) = deferred.reply_with_cause();
                 let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
-                self.built_at =
-                    self.built_at.max(now) + Span(TICK.0 * work as u64 / WORK_PER_TICK as u64);
-                (
+                let output = NodeOutput::Reply {
                     conn,
-                    self.built_at,
-                    NodeOutput::Reply {
-                        conn,
-                        tag,
-                        reply,
-                        cause,
-                    },
-                    0,
-                )
+                    tag,
+                    reply,
+                    cause,
+                };
+                if is_long {
+                    self.built_at =
+                        self.built_at.max(now) + Span(TICK.0 * work as u64 / WORK_PER_TICK as u64);
+                    (conn, self.built_at, output, 0)
+                } else {
+                    (conn, now, output, work)
+                }
             }
             NodeOutput::Reply {
                 conn, ref reply, ..
