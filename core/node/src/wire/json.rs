@@ -205,8 +205,18 @@ pub fn encode_request(id: u64, request: &Request) -> String {
 /// Writes the reply to a request.
 #[must_use]
 pub fn encode_reply(id: u64, reply: &Reply) -> String {
-    let result = outcome(&reply.result);
-    let zxid = result.ok.is_some().then_some(Decimal(reply.zxid.0));
+    write_reply(id, reply.zxid, outcome(&reply.result))
+}
+
+/// Like [`encode_reply`], but without a copy of a list's names.
+#[doc(hidden)]
+#[must_use]
+pub fn encode_owned_reply(id: u64, reply: Reply) -> String {
+    write_reply(id, reply.zxid, answer::owned_outcome(reply.result))
+}
+
+fn write_reply(id: u64, zxid: Index, result: Outcome) -> String {
+    let zxid = result.ok.is_some().then_some(Decimal(zxid.0));
     write(&ServerText {
         id: Some(id),
         result,

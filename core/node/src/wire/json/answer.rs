@@ -82,6 +82,18 @@ pub(super) fn outcome(result: &Result<Response, Error>) -> Outcome {
     }
 }
 
+/// Like [`outcome`], but without a copy of a list's names.
+pub(super) fn owned_outcome(result: Result<Response, Error>) -> Outcome {
+    let Ok(Response::Children { names, stat }) = result else {
+        return outcome(&result);
+    };
+    let stat = (&stat).into();
+    Outcome {
+        ok: Some(Success::Children { names, stat }),
+        ..Outcome::default()
+    }
+}
+
 fn failed(error: Error) -> Outcome {
     let message = Some(error.to_string());
     Outcome {

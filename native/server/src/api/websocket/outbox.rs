@@ -107,7 +107,7 @@ pub(super) struct Sink {
 }
 
 impl Sink {
-    fn answer(&self, tag: u64, reply: &Reply, cause: Option<RefusalCause>) {
+    fn answer(&self, tag: u64, reply: Reply, cause: Option<RefusalCause>) {
         let mut out = self.out.borrow_mut();
         if tag == PONG {
             return;
@@ -122,17 +122,13 @@ impl Sink {
             _ => cause.and_then(|cause| refusal_cause::of_request(&self.hub, cause)),
         };
         self.announce(&mut out, cause.as_deref());
-        let json = || match (&reply.result, &cause) {
-            (Err(error), Some(cause)) => json::encode_error(tag, *error, cause),
-            (Ok(Response::Watching { .. } | Response::WatchesSet { .. }), _) => {
-                json::with_cursor(&json::encode_reply(tag, reply), reply.zxid.into())
+        let message = match out.encoding {
+            Encoding::Json => Message::Text(json_reply(tag, reply, cause.as_deref()).into()),
+            Encoding::Binary => {
+                Message::Binary(encode_server(&ServerFrame::Reply { id: tag, reply }))
             }
-            _ => json::encode_reply(tag, reply),
         };
-        let length = out.push_frame(json, || ServerFrame::Reply {
-            id: tag,
-            reply: reply.clone(),
-        });
+        let length = out.push(message);
         out.window.answer(length);
     }
 
@@ -142,6 +138,16 @@ impl Sink {
         {
             out.push(Message::Text(cause.into()));
         }
+    }
+}
+
+fn json_reply(id: u64, reply: Reply, cause: Option<&str>) -> String {
+    match (&reply.result, cause) {
+        (Err(error), Some(cause)) => json::encode_error(id, *error, cause),
+        (Ok(Response::Watching { .. } | Response::WatchesSet { .. }), _) => {
+            json::with_cursor(&json::encode_reply(id, &reply), reply.zxid.into())
+        }
+        _ => json::encode_owned_reply(id, reply),
     }
 }
 
@@ -159,17 +165,17 @@ fn bye(reason: CloseReason, cause: Option<&str>) -> String {
 
 impl ClientSink for Sink {
     fn reply(&mut self, tag: u64, reply: Reply) {
-        self.answer(tag, &reply, None);
+        self.answer(tag, reply, None);
     }
 
     fn refuse(&mut self, tag: u64, reply: Reply, cause: RefusalCause) {
-        self.answer(tag, &reply, Some(cause));
+        self.answer(tag, reply, Some(cause));
     }
 
     fn encoder(&self, id: u64) -> Option<Encoder> {
         let encoding = self.out.borrow().encoding;
         Some(Box::new(move |reply| match encoding {
-            Encoding::Json => json::encode_reply(id, &reply).into(),
+            Encoding::Json => json::encode_owned_reply(id, reply).into(),
             Encoding::Binary => encode_server(&ServerFrame::Reply { id, reply }).into(),
         }))
     }

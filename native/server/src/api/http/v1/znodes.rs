@@ -91,16 +91,16 @@ pub(in crate::api::http) async fn get(
             Ok((headers, data.clone().unwrap_or_default()).into_response())
         }
         Ok(Answer::Data { stat, .. }) if SHORT_BYTES < stat.data_length => {
-            elsewhere(move || shown_in_json(&path, &reply))
+            elsewhere(move || shown_in_json(&path, reply))
                 .await
                 .ok_or_else(stopping)
         }
         Ok(Answer::Children { stat, .. }) if SHORT_LIST < stat.num_children => {
-            elsewhere(move || shown_in_json(&path, &reply))
+            elsewhere(move || shown_in_json(&path, reply))
                 .await
                 .ok_or_else(stopping)
         }
-        Ok(_) => Ok(shown_in_json(&path, &reply)),
+        Ok(_) => Ok(shown_in_json(&path, reply)),
     }
 }
 
@@ -136,7 +136,7 @@ pub(in crate::api::http) async fn put(
     if let Err(error) = reply.result {
         return Err(refused(error, &path, condition));
     }
-    let mut response = shown_in_json(&path, &reply);
+    let mut response = shown_in_json(&path, reply);
     if is_new {
         *response.status_mut() = StatusCode::CREATED;
     }
@@ -288,12 +288,20 @@ async fn in_session<T: Send + 'static>(
 }
 
 /// A successful reply in the words of the WebSocket, with the path.
-fn shown_in_json(path: &str, reply: &Reply) -> Response {
-    let text = json::encode_reply(0, reply);
+fn shown_in_json(path: &str, mut reply: Reply) -> Response {
+    // The names skip the detour through text.
+    let names = match &mut reply.result {
+        Ok(Answer::Children { names, .. }) => Some(core::mem::take(names)),
+        _ => None,
+    };
+    let text = json::encode_reply(0, &reply);
     let mut all: Value = serde_json::from_str(&text).unwrap_or_default();
     let mut shown = all["ok"].take();
     if let Some(fields) = shown.as_object_mut() {
         fields.remove("type");
+        if let Some(names) = names {
+            fields.insert("names".into(), names.into());
+        }
         fields.insert("path".into(), path.into());
         fields.insert("zxid".into(), all["zxid"].take());
     }
