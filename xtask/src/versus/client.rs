@@ -16,7 +16,6 @@ pub(super) const CREATE: i32 = 1;
 pub(super) const EXISTS: i32 = 3;
 pub(super) const GET_DATA: i32 = 4;
 pub(super) const SET_DATA: i32 = 5;
-pub(super) const GET_CHILDREN: i32 = 8;
 pub(super) const PING: i32 = 11;
 pub(super) const MULTI: i32 = 14;
 pub(super) const CLOSE: i32 = -11;

@@ -48,7 +48,13 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
         for tree in trees::SHAPES.into_iter().filter(|it| args.selects(it.name)) {
             for contestant in &mut contestants {
                 say(&format!(".... round {round}, {}", contestant.name));
-                Run::start(contestant, args, tree)?.speed(kinds.contains(&Kind::ZooKeeper))?;
+                let mut run = Run::start(contestant, args, tree)?;
+                run.speed(kinds.contains(&Kind::ZooKeeper))?;
+                // This takes ZooKeeper minutes, so it is not repeated.
+                if round == 1 {
+                    run.step("all three killed", Run::kill_all);
+                }
+                run.end()?;
             }
         }
         for contestant in &mut contestants {
@@ -97,7 +103,7 @@ impl<'a> Run<'a> {
         })
     }
 
-    fn speed(mut self, needs_export: bool) -> Result<()> {
+    fn speed(&mut self, needs_export: bool) -> Result<()> {
         if self.contestant.kind == Kind::Otterkeeper {
             self.step("fill", |it| it.fill());
             let export = inputs().join(self.tree.name);
@@ -113,8 +119,7 @@ impl<'a> Run<'a> {
         self.step("creates and deletes, 64 x 16", |it| {
             it.load("--reads=0 --churn --churn-percent=100", seconds.min(10))
         });
-        self.step("all three killed", Self::kill_all);
-        self.end()
+        Ok(())
     }
 
     fn upkeep(mut self) -> Result<()> {

@@ -27,7 +27,7 @@ const LOADS: [(&str, &str); 14] = [
     ("watch 500 long names, and list them again", "discovery -c=32 --keys=500 --name-bytes=180"),
     ("rewrite 1 kB, and read it three times", "state -c=32 --value-bytes=1000"),
     ("rewrite 50 kB, and read it three times", STATE),
-    ("rewrite 1 MB, and read it three times, 4 clients", "state -c=4 --value-bytes=1000000"),
+    ("rewrite 1 MB, and read it three times, 4 clients", "state -c=4 --value-bytes=1000000 --warm-up=3"),
     ("a multi of 100 creates, and one of 100 deletes", "multi -c=32"),
     ("a replicated table's insert", "insert -c=32"),
     ("connect, register, close", "sessions -c=32"),
@@ -39,7 +39,9 @@ const TLS_LOADS: [(&str, &str); 2] = [
     ("TLS: rewrite 50 kB, and read it three times", STATE),
 ];
 const LONG_LIST: &str = "list -c=32 --keys=500 --name-bytes=180";
-const STATE: &str = "state -c=32 --value-bytes=50000";
+/// Between its rounds, a member is quiet and returns the memory of its log. Getting it back takes
+/// the first seconds of a load with large values.
+const STATE: &str = "state -c=32 --value-bytes=50000 --warm-up=3";
 
 /// Measures these servers, and prints a table. Returns whether Otterkeeper ran every load.
 pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {

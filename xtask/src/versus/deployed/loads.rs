@@ -9,8 +9,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
 use crate::versus::client::{
-    CLOSE, CREATE, Client, EPHEMERAL, GET_CHILDREN, MULTI, PERSISTENT, SET_DATA, create, multi,
-    read, set,
+    CLOSE, CREATE, Client, EPHEMERAL, MULTI, PERSISTENT, SET_DATA, create, multi, set,
 };
 use crate::versus::ensemble::Ensemble;
 use crate::versus::observe::{ELECTIONS, Figures, LOST, beside_reader, memory, ms_since};
@@ -18,9 +17,7 @@ use crate::versus::{Args, number, placed, run_bench};
 
 const LARGE_WRITES: usize = 200;
 const LARGE_BYTES: usize = 900_000;
-const CHILDREN: usize = 200_000;
 const VALUES: usize = 20_000;
-const LISTS: usize = 20;
 const EPHEMERALS: usize = 50_000;
 /// Creates in one multi.
 const BATCH: usize = 1_000;
@@ -54,10 +51,6 @@ pub(super) const GROUPS: &[Group] = &[
     Group {
         loads: &[
             (|_| "writes of 100 B, 1 x 1".into(), |it| it.even(&["-c=1"])),
-            (
-                |_| "writes of 100 B, 16 x 1".into(),
-                |it| it.even(&["-c=16"]),
-            ),
             (|_| "writes of 100 B, 64 x 16".into(), |it| it.peak()),
             (
                 |_| "reads of 100 B, 64 x 16".into(),
@@ -88,10 +81,6 @@ pub(super) const GROUPS: &[Group] = &[
             (
                 |scale| format!("a session with {} ephemerals closes", EPHEMERALS * scale),
                 |it| it.close(),
-            ),
-            (
-                |scale| format!("{LISTS} lists of {} children", CHILDREN * scale),
-                |it| it.lists(),
             ),
         ],
         ..NEAR
@@ -288,14 +277,6 @@ impl<'a> Stage<'a> {
             EPHEMERAL,
         )?;
         self.timed(&address, || owner.ask(CLOSE, &[]))
-    }
-
-    fn lists(&self) -> Result<Figures> {
-        let address = self.member(1)?;
-        let mut lister = Client::open(&address)?;
-        fill(&mut lister, "/wide", CHILDREN * self.args.scale, PERSISTENT)?;
-        let list = read("/wide", false);
-        self.timed(&address, || lister.pipeline(GET_CHILDREN, &list, LISTS))
     }
 
     fn reconnect(&self) -> Result<Figures> {
