@@ -1,4 +1,4 @@
-// `cargo xtask npm --measure`: the figures in docs/performance.md.
+// `cargo xtask npm --measure`: the figures in docs/javascript.md.
 
 import { brotliCompressSync } from "node:zlib";
 import { handover, install, run, stage, tool } from "./support.mjs";
