@@ -1,5 +1,5 @@
-//! A list of children is encoded beside the steps, in a step if it sets a watch, or on another
-//! thread if it is long. All of them give the same bytes.
+//! A list of children is encoded beside the steps, in or right after a step if it sets a watch, or
+//! on another thread if it is long. All of them give the same bytes.
 
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
 use otterkeeper_tests::process::Cluster;
@@ -52,7 +52,12 @@ fn lists_have_the_same_bytes_and_the_same_checks_on_every_route() {
     let cluster = Cluster::start(1);
     let wire = &mut Wire::session(&cluster.member(0).zk, 30_000);
     // The tree shares the long prefixes of paths, and stores short ones whole.
-    let parents = [("a", 0), ("b", 40), ("a-long-name-for-a-parent", 20_000)];
+    let parents = [
+        ("a", 0),
+        ("b", 40),
+        ("c", 500),
+        ("a-long-name-for-a-parent", 20_000),
+    ];
     let mut top = Vec::from_iter(parents.iter().map(|(name, _)| (*name).to_owned()));
     create_children(wire, "", &top);
     for (parent, count) in parents {
