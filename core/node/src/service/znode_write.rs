@@ -12,7 +12,7 @@ use crate::base::id::{Index, SessionId};
 use crate::request::{Acl, CreateMode, Op};
 use crate::service::acl;
 
-/// A write of znodes, as it lies in the log.
+/// A write to znodes, as stored in the log.
 pub(crate) struct ZnodeWrite<'a> {
     pub(crate) session: SessionId,
     pub(crate) epoch: Index,

@@ -106,7 +106,7 @@ impl Clients {
             && self.conns.get(&conn).is_some_and(|it| it.lease.allows(replica.now))
     }
 
-    /// Leaves a reply that is due to the driver, if that pays. Returns whether it does.
+    /// Lets the driver build a reply if that is worthwhile, and returns whether it is.
     pub(super) fn defer(
         &mut self,
         (conn, session): (ConnId, SessionId),

@@ -289,7 +289,7 @@ async fn in_session<T: Send + 'static>(
 
 /// A successful reply in the words of the WebSocket, with the path.
 fn shown_in_json(path: &str, mut reply: Reply) -> Response {
-    // The names skip the detour through text.
+    // Move the names directly, instead of serialising and parsing them.
     let names = match &mut reply.result {
         Ok(Answer::Children { names, .. }) => Some(core::mem::take(names)),
         _ => None,
