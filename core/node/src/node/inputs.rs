@@ -157,7 +157,11 @@ impl Node {
                 let level = FEATURE_LEVEL;
                 replica.send(from, PeerMessage::Level { number, level });
             }
-            PeerMessage::Level { number, level } => self.levels.answered(from, number, level),
+            PeerMessage::Level { number, level } => {
+                if let Some(member) = replica.raft.configuration().member(from) {
+                    self.levels.answered(member, number, level);
+                }
+            }
             PeerMessage::Renew { number, sessions } => {
                 self.renewals.take(from, number, sessions, replica);
             }

@@ -6,9 +6,10 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use crate::base::id::NodeId;
+use crate::base::id::{NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::members::Member;
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
@@ -17,7 +18,7 @@ use crate::service::machine::FIRST_LEVEL;
 use crate::wire;
 use crate::wire::message::PeerMessage;
 
-/// How long members have to answer.
+/// How long members have to answer, and a pending membership change has to finish.
 const ASK_LIMIT: Span = Span::from_ms(3_000);
 /// How long the entry has to be committed.
 const COMMIT_LIMIT: Span = Span::from_ms(10_000);
@@ -35,7 +36,8 @@ pub(in crate::node) struct Levels {
 struct Raising {
     tag: u64,
     level: u32,
-    supporters: Vec<NodeId>,
+    /// The peers that have confirmed. One that replaces them has another replica ID.
+    supporters: Vec<(NodeId, ReplicaId)>,
     /// When to ask the other members again; never once the entry is proposed.
     ask_at: Time,
     until: Time,
@@ -61,7 +63,7 @@ impl Levels {
             self.raising = Some(Raising {
                 tag,
                 level,
-                supporters: Vec::from([replica.config.id]),
+                supporters: Vec::new(),
                 ask_at: replica.now,
                 until: replica.now + ASK_LIMIT,
             });
@@ -72,13 +74,13 @@ impl Levels {
     }
 
     /// A member has said which level it supports.
-    pub(in crate::node) fn answered(&mut self, from: NodeId, number: u64, level: u32) {
+    pub(in crate::node) fn answered(&mut self, from: &Member, number: u64, level: u32) {
         if let Some(raising) = &mut self.raising
             && number == self.asked
             && raising.level <= level
-            && !raising.supporters.contains(&from)
+            && !raising.supporters.contains(&(from.id, from.replica))
         {
-            raising.supporters.push(from);
+            raising.supporters.push((from.id, from.replica));
         }
     }
 
@@ -113,18 +115,18 @@ impl Raising {
         if !replica.raft.is_leader() {
             return Some(Err("only the leader can raise the feature level".into()));
         }
-        if replica.machine.members().pending().is_some() {
-            return Some(Err("a membership change is in progress".into()));
-        }
+        // Members update their addresses after restarts, so a change is often over in a moment.
+        let is_changing = replica.machine.members().pending().is_some();
         let missing = self.missing(replica);
         let entry = Payload::Command(wire::encode_log_command(&LogCommand::RaiseLevel { level }));
         if missing.is_empty()
+            && !is_changing
             && replica.serves_as_leader()
             && replica.raft.propose(replica.now, entry).is_ok()
         {
             (self.ask_at, self.until) = (Time::NEVER, replica.now + COMMIT_LIMIT);
         } else if is_late {
-            return Some(Err(refusal(&missing, level)));
+            return Some(Err(refusal(&missing, is_changing, level)));
         } else if self.ask_at <= replica.now {
             self.ask_at = replica.now + replica.config.retry;
             for to in missing {
@@ -140,18 +142,26 @@ impl Raising {
             return Vec::new();
         }
         let members = replica.raft.configuration().members().iter();
-        let ids = members.map(|member| member.id);
-        ids.filter(|id| !self.supporters.contains(id)).collect()
+        let peers = members.filter(|it| it.id != replica.config.id);
+        let silent = peers.filter(|it| !self.supporters.contains(&(it.id, it.replica)));
+        silent.map(|it| it.id).collect()
     }
 }
 
-fn refusal(missing: &[NodeId], level: u32) -> String {
-    if missing.is_empty() {
+fn refusal(missing: &[NodeId], is_changing: bool, level: u32) -> String {
+    let mut reasons = Vec::new();
+    if is_changing {
+        reasons.push("a membership change is in progress".into());
+    }
+    if !missing.is_empty() {
+        let missing: Vec<String> = missing.iter().map(ToString::to_string).collect();
+        reasons.push(format!(
+            "member {} did not confirm feature level {level}: every member must be running and upgraded",
+            missing.join(" and member ")
+        ));
+    }
+    if reasons.is_empty() {
         return "the leader is too busy to raise the feature level: try again".into();
     }
-    let missing: Vec<String> = missing.iter().map(ToString::to_string).collect();
-    format!(
-        "member {} did not confirm feature level {level}: every member must be running and upgraded",
-        missing.join(" and member ")
-    )
+    reasons.join(", and ")
 }

@@ -4,6 +4,7 @@ mod catching_up;
 mod deadlines;
 mod dropped_requests;
 mod large;
+mod levels;
 mod memory;
 mod removals;
 mod session_leases;
@@ -54,6 +55,10 @@ struct Trio {
 
 impl Trio {
     fn new(change: impl Fn(&mut NodeConfig)) -> Self {
+        Self::founded_at(FEATURE_LEVEL, change)
+    }
+
+    fn founded_at(level: u32, change: impl Fn(&mut NodeConfig)) -> Self {
         let now = Time(1_000_000_000_000);
         let boot = |id: u64| {
             let mut config = NodeConfig::new(NodeId(id), (1..=3).map(NodeId).collect());
@@ -79,7 +84,7 @@ impl Trio {
             done: Vec::new(),
         };
         let (tag, wish) = (0, Admin::Campaign);
-        trio.tell(LEADER, NodeInput::FoundingLevel(FEATURE_LEVEL));
+        trio.tell(LEADER, NodeInput::FoundingLevel(level));
         trio.tell(LEADER, NodeInput::Admin { tag, wish });
         trio.pass(100);
         let (conn, address) = (CONN, String::new());

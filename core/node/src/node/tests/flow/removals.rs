@@ -5,7 +5,7 @@ use crate::base::id::ReplicaId;
 use crate::members::{Change, Member, MemberRole};
 use crate::request::Reconfig;
 
-fn request(trio: &mut Trio, joining: Vec<Member>, leaving: &[u64]) {
+pub(super) fn request(trio: &mut Trio, joining: Vec<Member>, leaving: &[u64]) {
     let (version, leaving) = (None, leaving.iter().copied().map(NodeId).collect());
     let change = Change::Incremental { joining, leaving };
     let wish = Admin::Reconfigure(Reconfigure { version, change });
@@ -18,7 +18,7 @@ fn voters(trio: &Trio) -> Vec<u64> {
     view.configuration().voters().map(|id| id.0).collect()
 }
 
-fn server(id: u64, standing: MemberRole) -> Member {
+pub(super) fn server(id: u64, standing: MemberRole) -> Member {
     Member {
         id: NodeId(id),
         replica: ReplicaId(id.into()),
