@@ -10,6 +10,7 @@ pub(crate) mod varint;
 
 /// See [`otterkeeper_protocol::base::hash`].
 pub mod hash {
+    pub(crate) use otterkeeper_protocol::base::hash::of_two;
     pub use otterkeeper_protocol::base::hash::{of_bytes, of_words};
 }
 

@@ -38,6 +38,8 @@ pub(crate) type Retired = map::Retired<block::Block>;
 /// The memory of a znode beside its record, and of an index entry beside its path.
 const PER_ZNODE: u64 = 16;
 const PER_INDEX_ENTRY: u64 = 80;
+/// From this length on, it pays to hash the old and the new record of a znode side by side.
+const LONG_DATA: usize = 1_024;
 
 /// What a write changes in a znode.
 #[derive(Clone, Copy)]
@@ -424,18 +426,23 @@ impl Tree {
     /// Changes the znode that `find` has found at `place`, but not its access control list.
     pub(crate) fn change(&mut self, place: Place, facts: &Facts, edit: Edit<'_>) {
         let (slot, buffer) = (place.slot, &mut self.buffer);
-        let measure = |record: Record<&[u8]>| (hash::of_bytes(record.0), record.0.len() as u64);
         let (before, after, outgrown) = self.znodes.blocks.update(place.block, |block| {
-            let before = measure(block.record(slot, buffer));
             let kept = |block| Znode { block, slot }.data();
-            let (numbers, old_len, new) = match edit {
+            let (data, old_len, new) = match edit {
                 Edit::Metadata => {
                     let data = kept(block);
-                    (record::numbers_of(facts, data), length(data), None)
+                    (data, length(data), None)
                 }
-                Edit::Data { data, old_len } => {
-                    (record::numbers_of(facts, data), old_len, Some(data))
+                Edit::Data { data, old_len } => (data, old_len, Some(data)),
+            };
+            let numbers = record::numbers_of(facts, data);
+            let old = block.record(slot, buffer);
+            let (before, after) = match data {
+                Some(data) if data.len() >= LONG_DATA => {
+                    let [before, after] = measure_both(old, numbers.bytes(), data);
+                    (before, Some(after))
                 }
+                _ => (measure(old), None),
             };
             if block.rewrite(
                 slot,
@@ -443,11 +450,13 @@ impl Tree {
                 old_len,
                 new.map(Option::unwrap_or_default),
             ) {
-                return (before, measure(block.record(slot, buffer)), None);
+                let after = after.unwrap_or_else(|| measure(block.record(slot, buffer)));
+                return (before, after, None);
             }
             let znode = Znode { block, slot };
             let record = Record::new(&znode.to_path(), facts, new.unwrap_or(znode.data()));
-            (before, measure(record.borrow()), Some((record, old_len)))
+            let after = after.unwrap_or_else(|| measure(record.borrow()));
+            (before, after, Some((record, old_len)))
         });
         if let Some((record, old_len)) = outgrown {
             self.znodes.remove(place, old_len);
@@ -545,6 +554,23 @@ impl Tree {
         self.content_bytes -= (old.key().rest.len() + data_len) as u64;
         self.digest = self.digest.wrapping_sub(hash::of_bytes(old.bytes()));
     }
+}
+
+/// The hash and the length of a record.
+#[inline]
+fn measure(record: Record<&[u8]>) -> (u64, u64) {
+    (hash::of_bytes(record.0), record.0.len() as u64)
+}
+
+/// Measures a record, and the one that it becomes with these numbers and this data.
+fn measure_both(old: Record<&[u8]>, numbers: &[u8], data: &[u8]) -> [(u64, u64); 2] {
+    let key_len = old.0.len() - record::split(old.0).1.len();
+    let head = [&old.0[..key_len], numbers].concat();
+    let [before, after] = hash::of_two(old.0, [&head, data]);
+    [
+        (before, old.0.len() as u64),
+        (after, (head.len() + data.len()) as u64),
+    ]
 }
 
 /// Whether the znode holds the limits of a quota.

@@ -10,19 +10,56 @@
 const A: u64 = 0xA076_1D64_78BD_642F;
 const B: u64 = 0xE703_7ED1_A0B4_28DB;
 const C: u64 = 0x8EBC_6AF0_9C88_C6E3;
+/// The bytes that one step takes in.
+const CHUNK: usize = 16;
 
 /// The hash of some bytes.
 #[must_use]
 #[inline]
 pub fn of_bytes(bytes: &[u8]) -> u64 {
-    let mut state = mix(bytes.len() as u64 ^ A, B);
-    let (chunks, rest) = bytes.as_chunks::<16>();
-    for &chunk in chunks {
-        let both = u128::from_le_bytes(chunk);
-        state = mix(both as u64 ^ A, (both >> 64) as u64 ^ state);
+    finish(begin(bytes.len()), bytes)
+}
+
+/// The hash of `one`, and that of `head` followed by `tail`. Each step of a hash waits for the
+/// previous one, so a processor does two hashes side by side in about the time of one.
+#[doc(hidden)]
+#[must_use]
+pub fn of_two(one: &[u8], [head, tail]: [&[u8]; 2]) -> [u64; 2] {
+    let mut states = [one.len(), head.len() + tail.len()].map(begin);
+    let filling = (CHUNK - head.len() % CHUNK).min(tail.len());
+    let (head, tail) = ([head, &tail[..filling]].concat(), &tail[filling..]);
+    if tail.is_empty() {
+        return [of_bytes(one), of_bytes(&head)];
     }
+    states[1] = head.as_chunks().0.iter().fold(states[1], absorb);
+    let pairs = one.as_chunks().0.iter().zip(tail.as_chunks().0);
+    let done = pairs.len() * CHUNK;
+    for (first, second) in pairs {
+        states = [absorb(states[0], first), absorb(states[1], second)];
+    }
+    [
+        finish(states[0], &one[done..]),
+        finish(states[1], &tail[done..]),
+    ]
+}
+
+#[inline]
+const fn begin(len: usize) -> u64 {
+    mix(len as u64 ^ A, B)
+}
+
+#[inline]
+const fn absorb(state: u64, chunk: &[u8; CHUNK]) -> u64 {
+    let both = u128::from_le_bytes(*chunk);
+    mix(both as u64 ^ A, (both >> 64) as u64 ^ state)
+}
+
+#[inline]
+fn finish(state: u64, bytes: &[u8]) -> u64 {
+    let (chunks, rest) = bytes.as_chunks();
+    let state = chunks.iter().fold(state, absorb);
     let (low, high) = rest.split_at(rest.len().min(8));
-    state = mix(word(low) ^ B, word(high) ^ state);
+    let state = mix(word(low) ^ B, word(high) ^ state);
     mix(state ^ C, A)
 }
 
@@ -71,6 +108,18 @@ mod tests {
             let mut bytes = [0xF1, 2, 0x83, 4, 5, 0xC6, 7, 8];
             bytes[len..].fill(0);
             assert_eq!(word(&bytes[..len]), u64::from_le_bytes(bytes));
+        }
+    }
+
+    #[test]
+    fn two_hashes_at_once_equal_those_taken_alone() {
+        let text: [u8; 70] = core::array::from_fn(|i| (i * 37) as u8);
+        for len in 0..=text.len() {
+            for (at, other) in (0..=len).flat_map(|at| [0, 15, 32, 69].map(|it| (at, it))) {
+                let (one, two) = (&text[1..=other], &text[..len]);
+                let both = of_two(one, [&two[..at], &two[at..]]);
+                assert_eq!(both, [of_bytes(one), of_bytes(two)]);
+            }
         }
     }
 
