@@ -89,7 +89,8 @@ impl Machine {
     #[must_use]
     pub fn part(&self, cursor: &[u8], limit_bytes: u64) -> (Bytes, Option<Bytes>) {
         let limit = usize::try_from(limit_bytes).unwrap_or(usize::MAX);
-        let mut out = Vec::with_capacity(limit.min(1 << 20) + 1_024);
+        // The last item goes beyond the limit, and a buffer that grows would be copied.
+        let mut out = Vec::with_capacity(limit.min(1 << 20) / 4 * 5 + 1_024);
         out.push(format::SNAPSHOT.version);
         let Some(cursor) = Cursor::read(cursor) else {
             return (out.into(), None);

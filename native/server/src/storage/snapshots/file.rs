@@ -75,7 +75,7 @@ pub(crate) struct Encoder {
     /// The bytes and the parts so far.
     pub(super) end: u64,
     pub(super) parts: u32,
-    compressor: Option<snap::raw::Encoder>,
+    compressor: Option<Compressor>,
 }
 
 impl Encoder {
@@ -92,32 +92,55 @@ impl Encoder {
     pub(crate) fn part(&mut self, part: &[u8], is_last: bool) -> Vec<u8> {
         let mut out = Vec::new();
         if self.parts == 0 {
-            self.compressor = may_compress(part).then(snap::raw::Encoder::new);
+            self.compressor = may_compress(part).then(Compressor::new);
             out.extend(MAGIC);
             out.push(self.compressor.as_ref().map_or(PLAIN, |_| COMPRESSED));
             let mut description = Vec::new();
             put_meta(&mut description, Some(&self.meta));
-            self.piece(&description, &mut out);
+            put_piece(self.end, &description, &mut out);
         }
-        let compressed = self
+        let stored = self
             .compressor
             .as_mut()
-            .map(|it| it.compress_vec(part).expect("a part is smaller than 4 GiB"));
-        self.piece(compressed.as_deref().unwrap_or(part), &mut out);
+            .map_or(part, |it| it.compress(part));
+        put_piece(self.end, stored, &mut out);
         self.parts += 1;
         if is_last {
-            self.piece(&self.parts.to_le_bytes(), &mut out);
+            put_piece(self.end, &self.parts.to_le_bytes(), &mut out);
         }
         self.end += out.len() as u64;
         out
     }
+}
 
-    fn piece(&self, bytes: &[u8], out: &mut Vec<u8>) {
-        let length = u32::try_from(bytes.len()).expect("a part is smaller than 4 GiB");
-        let checksum = checksum(self.end + out.len() as u64, bytes);
-        out.extend(length.to_le_bytes());
-        out.extend(checksum.to_le_bytes());
-        out.extend_from_slice(bytes);
+/// Appends a piece to `out`, which begins at offset `start` of the file.
+fn put_piece(start: u64, bytes: &[u8], out: &mut Vec<u8>) {
+    let length = u32::try_from(bytes.len()).expect("a part is smaller than 4 GiB");
+    let checksum = checksum(start + out.len() as u64, bytes);
+    out.extend(length.to_le_bytes());
+    out.extend(checksum.to_le_bytes());
+    out.extend_from_slice(bytes);
+}
+
+/// Compresses all parts into one buffer, because a new one would have to be filled with zeroes.
+struct Compressor {
+    snappy: snap::raw::Encoder,
+    buffer: Vec<u8>,
+}
+
+impl Compressor {
+    fn new() -> Self {
+        Self {
+            snappy: snap::raw::Encoder::new(),
+            buffer: Vec::new(),
+        }
+    }
+
+    fn compress(&mut self, part: &[u8]) -> &[u8] {
+        let room = snap::raw::max_compress_len(part.len());
+        self.buffer.resize(room.max(self.buffer.len()), 0);
+        let compressed = self.snappy.compress(part, &mut self.buffer);
+        &self.buffer[..compressed.expect("a part is smaller than 4 GiB")]
     }
 }
 
