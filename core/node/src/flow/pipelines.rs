@@ -57,9 +57,12 @@ pub(super) struct Pipeline {
 impl Pipeline {
     /// Records the connection's depth, and returns whether it may submit another request. If not,
     /// it still has replies coming, and should ask again after those.
+    #[inline]
     pub(super) fn admits(&self, unanswered: u64) -> bool {
         let is_deep = unanswered >= MIN_DEPTH;
-        self.set_deep(is_deep);
+        if is_deep != self.is_deep.get() {
+            self.set_deep(is_deep);
+        }
         !is_deep || unanswered * self.all.deep.get() < self.all.budget()
     }
 

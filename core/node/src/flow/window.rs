@@ -111,6 +111,7 @@ impl Window {
 
     /// Whether the next request fits both this window and the connection's share of the member.
     #[must_use]
+    #[inline]
     pub fn admits(&self, unsent: usize) -> bool {
         self.pipeline.admits(self.unanswered()) && !self.is_full(unsent)
     }

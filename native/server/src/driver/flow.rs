@@ -54,6 +54,7 @@ impl NodeHandle {
 
     /// Whether a connection with this window and this much unsent output may ask for a reply of
     /// `bytes` now. If not, `waker` is woken when it is worth asking again.
+    #[inline]
     pub(crate) fn takes_read(
         &self,
         (conn, window, unsent): (ConnId, &Window, usize),

@@ -1,7 +1,7 @@
 //! Jute, ZooKeeper's record encoding: big-endian numbers and length-prefixed bytes without tags. Any bytes
 //! decode to a value or to an error, and decoding allocates no more memory than the input justifies.
 
-use bytes::Bytes;
+use bytes::{BufMut, Bytes};
 use otterkeeper_node::request::{Acl, Stat};
 
 /// The bytes are not a valid record of the expected type.
@@ -210,18 +210,21 @@ impl Write for Vec<u8> {
     }
 
     fn stat(&mut self, stat: &Stat) {
-        self.reserve(68);
-        self.long(stat.czxid.0.cast_signed());
-        self.long(stat.mzxid.0.cast_signed());
-        self.long(stat.ctime_ms.cast_signed());
-        self.long(stat.mtime_ms.cast_signed());
-        self.int(stat.version);
-        self.int(stat.cversion);
-        self.int(stat.aversion);
-        self.long(stat.ephemeral_owner.0.cast_signed());
-        self.int(stat.data_length);
-        self.int(stat.num_children);
-        self.long(stat.pzxid.0.cast_signed());
+        // Filling an array first checks the vector's capacity once, and not for each field.
+        let mut bytes = [0; 68];
+        let mut rest = &mut bytes[..];
+        rest.put_u64(stat.czxid.0);
+        rest.put_u64(stat.mzxid.0);
+        rest.put_u64(stat.ctime_ms);
+        rest.put_u64(stat.mtime_ms);
+        rest.put_i32(stat.version);
+        rest.put_i32(stat.cversion);
+        rest.put_i32(stat.aversion);
+        rest.put_u64(stat.ephemeral_owner.0);
+        rest.put_i32(stat.data_length);
+        rest.put_i32(stat.num_children);
+        rest.put_u64(stat.pzxid.0);
+        self.extend_from_slice(&bytes);
     }
 
     fn frame(&mut self, body: impl FnOnce(&mut Self)) {
