@@ -160,6 +160,7 @@ impl World {
             let is_linked = |one, other| one == other || world.network.is_linked(one, other);
             wanted().all(|one| wanted().all(|other| is_linked(*one, *other)))
         })?;
+        self.ping_probes();
         let sim = self.main_sim()?;
         // Their writes would keep the members from ever being level.
         sim.contenders.clear();

@@ -77,6 +77,21 @@ impl World {
         Some(())
     }
 
+    /// A probe is silent while it waits, so its lease may end and its reply be held back. A real
+    /// client's next ping would release that reply.
+    pub(super) fn ping_probes(&mut self) {
+        for (id, server) in SERVERS.into_iter().zip(&self.servers) {
+            if let Some(run) = &server.run
+                && let Some(sim) = run.cluster.and_then(|it| self.clusters.get_mut(&it))
+            {
+                let attached = run.probes.iter().filter(|it| it.has_session);
+                for conn in attached.filter_map(|it| it.conn) {
+                    send(sim, id, conn, Request::Ping);
+                }
+            }
+        }
+    }
+
     /// Has a member store 700 KB, which take over a minute on a narrow link.
     pub(super) fn add_ballast(&mut self, id: NodeId) -> Flow {
         let conn = connect(self.sim_of(id).ok_or(Over)?, id);
@@ -162,5 +177,45 @@ impl World {
             count: writes.count + 1,
             last_at: self.now,
         };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::succeeds;
+    use super::*;
+    use crate::node::Admin;
+    use crate::request::{Read, ReadKind};
+
+    #[test]
+    fn the_audit_does_not_wait_for_the_session_of_a_silent_probe() {
+        succeeds(|world| {
+            world.want_founders(&SERVERS[..3]);
+            world.settle()?;
+            world.work_for(Span::from_ms(3_000))?;
+            let leader = world.leader().ok_or(Over)?.id();
+            let follower = NodeId(leader.0 % 3 + 1);
+            let probes = &mut world.server_mut(follower).run.as_mut().ok_or(Over)?.probes;
+            probes[WRITER].next_at = Time::NEVER;
+            let conn = probes[WRITER].conn.ok_or(Over)?;
+            let mut read = Read::new(ReadKind::Exists, "/late");
+            read.watch = true;
+            send(world.main_sim()?, follower, conn, Request::Read(read));
+
+            // The event comes after the lease has ended, so it is held back.
+            world.work_for(Span::from_ms(5_500))?;
+            let sim = world.main_sim()?;
+            let writer = connect(sim, leader);
+            world.pass(Span::from_ms(100))?;
+            let create = Request::Write(Op::create("/late", None, CreateMode::Persistent));
+            send(world.main_sim()?, leader, writer, create);
+            world.pass(Span::from_ms(100))?;
+            assert_eq!(world.view(follower).ok_or(Over)?.held_outputs(), 1);
+
+            // A new leader gives the session its whole timeout again.
+            let to = Some(follower);
+            world.admin(leader, Admin::Transfer { to });
+            world.audit()
+        });
     }
 }

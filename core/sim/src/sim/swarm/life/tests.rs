@@ -7,7 +7,7 @@ use super::operator::mirror;
 use super::zookeeper::Fence;
 use super::*;
 
-fn succeeds(story: impl FnOnce(&mut World) -> Flow) {
+pub(super) fn succeeds(story: impl FnOnce(&mut World) -> Flow) {
     let mut world = World::new(1, None);
     let flow = story(&mut world);
     assert_eq!(world.outcome.failure, None);
