@@ -37,6 +37,8 @@ impl Container {
     /// Restarts ZooKeeper with the manual's `dataDir` and these further lines. The shipped `myid`
     /// there is a sentence, with which ZooKeeper does not start.
     fn configure(&self, lines: &str) {
+        // The init script returns at once, and can miss a JVM that is only just starting.
+        self.serves("zookeeper");
         self.run(&format!(
             "systemctl stop zookeeper
              sed -i.old 's,^dataDir=.*,dataDir={MANUALS_DIR},' {ZOO_CFG}
