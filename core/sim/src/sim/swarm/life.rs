@@ -93,6 +93,8 @@ struct World {
     may_split: Option<Time>,
     /// Whether the two clusters may first meet when the new one is too old to yield.
     may_meet_late: bool,
+    has_ballast: bool,
+    has_slow_disk: bool,
     writes: BTreeMap<Uid, Writes>,
     outcome: LifeOutcome,
 }
@@ -132,6 +134,8 @@ impl World {
             chaos_until: START,
             may_split: None,
             may_meet_late: false,
+            has_ballast: false,
+            has_slow_disk: false,
             writes: BTreeMap::new(),
             outcome: LifeOutcome {
                 plan: String::new(),

@@ -15,7 +15,7 @@ use crate::node::{Admin, Reconfigure, View};
 use crate::sim::Property;
 
 const LOOK_EVERY: Span = Span::from_ms(200);
-/// The time that the operator has once the chaos is over, and with a narrow or distant link.
+/// The time that the operator has once the chaos is over, and when a copy is slow.
 const LIMIT: Span = Span::from_ms(90_000);
 const LONG_COPY_LIMIT: Span = Span::from_ms(400_000);
 
@@ -43,10 +43,12 @@ impl World {
     /// Follows the servers' advice until `is_done`, which may act too.
     pub(super) fn work_until(&mut self, mut is_done: impl FnMut(&mut Self) -> bool) -> Flow {
         let has_narrow_link = self.clusters.values().any(|it| !it.net.narrow.is_empty());
-        let limit = if !has_narrow_link && self.network.delays.is_empty() {
-            LIMIT
-        } else {
+        // Ballast outlives its episode, and a slow disk can take minutes to catch up on it.
+        let is_copy_slow = has_narrow_link || (self.has_ballast && self.has_slow_disk);
+        let limit = if is_copy_slow || !self.network.delays.is_empty() {
             LONG_COPY_LIMIT
+        } else {
+            LIMIT
         };
         let until = self.now.max(self.chaos_until) + limit;
         while !is_done(self) {

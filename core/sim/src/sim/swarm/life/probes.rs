@@ -94,6 +94,7 @@ impl World {
 
     /// Has a member store 700 KB, which take over a minute on a narrow link.
     pub(super) fn add_ballast(&mut self, id: NodeId) -> Flow {
+        self.has_ballast = true;
         let conn = connect(self.sim_of(id).ok_or(Over)?, id);
         self.pass(Span::from_ms(500))?;
         let sim = self.sim_of(id).ok_or(Over)?;

@@ -71,6 +71,7 @@ impl World {
         self.clusters
             .values_mut()
             .for_each(|it| it.net.narrow.clear());
+        self.has_slow_disk = false;
         for id in SERVERS {
             self.with_disk(id, |disk| disk.profile = FAST_DISK);
         }
@@ -267,6 +268,7 @@ impl World {
 
     fn slow_down_disk(&mut self, id: NodeId) {
         self.name("a slow disk");
+        self.has_slow_disk = true;
         let sync = self.span(250, 2_000);
         self.log(id, &format!("each sync takes {} ms", sync.as_ms()));
         let (min, max) = (sync, sync);

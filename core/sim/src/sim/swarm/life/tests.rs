@@ -80,3 +80,9 @@ fn a_restarted_takeover_is_held_to_its_new_warning() {
         })
     });
 }
+
+#[test]
+fn a_slow_disk_gets_time_to_copy_the_ballast_of_earlier_episodes() {
+    let life = simulate_life(3_299_508_902_000_984, None);
+    assert_eq!(life.failure, None);
+}
