@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.5
+    app.kubernetes.io/version: 0.1.6
 spec:
   # As many as the cluster can spare, but at least one so that nodes can be drained.
   maxUnavailable: 1
@@ -31,7 +31,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.5
+    app.kubernetes.io/version: 0.1.6
 data:
   REPLICAS: "3"
   TEMPLATE: "b1ea230375a47cf8675d35ada36fa02371dfd889627d5732e48950ab846d80da"
@@ -47,7 +47,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.5
+    app.kubernetes.io/version: 0.1.6
 spec:
   selector: { app: otterkeeper }
   ports:
@@ -65,7 +65,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.5
+    app.kubernetes.io/version: 0.1.6
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -84,7 +84,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.5
+    app.kubernetes.io/version: 0.1.6
   annotations:
     otterkeeper/tls: disabled
 spec:
@@ -104,7 +104,7 @@ spec:
         app.kubernetes.io/instance: otterkeeper
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: otterkeeper
-        app.kubernetes.io/version: 0.1.5
+        app.kubernetes.io/version: 0.1.6
     spec:
       affinity:
         podAntiAffinity:
@@ -130,7 +130,7 @@ spec:
           secret: { secretName: "otterkeeper" }
       containers:
         - name: otterkeeper
-          image: "otterkeeper:0.1.5"
+          image: "otterkeeper:0.1.6"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
