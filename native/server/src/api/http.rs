@@ -194,7 +194,7 @@ async fn member(
             let stream = TokioIo::new(upgraded);
             let limits = Some(peer::frame_limits());
             let socket = WebSocketStream::from_raw_socket(stream, Side::Server, limits).await;
-            peers.accept_on(channel, socket).await;
+            peers.accept_on(channel, socket, || {}).await;
         });
     })
     .await;

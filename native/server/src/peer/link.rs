@@ -75,14 +75,16 @@ impl Peers {
 
     /// Serves a connection that a peer has dialled.
     pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(self, socket: WebSocketStream<S>) {
-        self.accept_on(Channel::default(), socket).await;
+        self.accept_on(Channel::default(), socket, || {}).await;
     }
 
-    /// As `accept`, for a connection of which this is known.
+    /// Like `accept`, with what is known of the connection. Calls `on_admission` once the peer is
+    /// admitted as a member, and otherwise drops it when the connection ends.
     pub(crate) async fn accept_on<S: AsyncRead + AsyncWrite + Unpin>(
         self,
         channel: Channel,
         mut socket: WebSocketStream<S>,
+        on_admission: impl FnOnce(),
     ) {
         let Ok(Some(handshake)) = timeout(HANDSHAKE_LIMIT, receive_handshake(&mut socket)).await
         else {
@@ -112,6 +114,7 @@ impl Peers {
         let (from, lane) = (hello.from, hello.lane);
         match self.check(&hello) {
             Ok(()) => {
+                on_admission();
                 let answer = self.hello(from, "", lane, proof);
                 let we_were_empty = answer.cluster.is_none();
                 let sent = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
