@@ -26,5 +26,6 @@ mod shipped;
 mod slow_members;
 mod snapshots;
 mod stays_up;
+mod unidentified;
 mod websocket;
 mod workers;

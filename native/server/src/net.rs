@@ -3,6 +3,7 @@
 pub mod accept;
 pub mod http_client;
 pub(crate) mod jute;
+pub(crate) mod lobby;
 pub mod peer_proxy;
 pub(crate) mod plain_connections;
 pub(crate) mod socket;

@@ -187,6 +187,7 @@ async fn member(
     };
     let channel = Channel::accepted(key.as_bytes(), &nonce, &arrival.proof);
     let upgrade = hyper::upgrade::on(&mut request);
+    let ticket = arrival.guest.ticket();
     site.run(move |site| {
         let peers = site.peers.clone();
         spawn_local(async move {
@@ -194,7 +195,7 @@ async fn member(
             let stream = TokioIo::new(upgraded);
             let limits = Some(peer::frame_limits());
             let socket = WebSocketStream::from_raw_socket(stream, Side::Server, limits).await;
-            peers.accept_on(channel, socket, || {}).await;
+            peers.accept_on(channel, socket, || drop(ticket)).await;
         });
     })
     .await;
@@ -234,6 +235,7 @@ async fn client(
     let takes_token = site.security.admin_listen.is_none() || arrival.is_for_administrators;
     let options = websocket::Options::new(&query.unwrap_or_default(), takes_token);
     let site_again = site.clone();
+    let ticket = arrival.guest.ticket();
     let checked = site.get(move |site| {
         running(site)?;
         Ok(websocket::message_limit(site.request_bytes))
@@ -246,6 +248,7 @@ async fn client(
             .max_frame_size(limit)
             .on_upgrade(async move |socket| {
                 let serve = move |site: &Rc<Site>| {
+                    drop(ticket);
                     if let Some(hub) = site.hub.get() {
                         spawn_local(websocket::serve_known(
                             (socket, Some(arrival.socket)),

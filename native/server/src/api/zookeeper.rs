@@ -37,10 +37,13 @@ use tokio::net::TcpListener;
 use tokio::task::spawn_local;
 
 use crate::driver::NodeHandle;
-use crate::net::accept::next_connection;
+use crate::net::accept::next_guest;
 use crate::net::transport::Gate;
 use crate::os::open_files::Purpose;
 use crate::telemetry::incidents::{Incident, note};
+
+/// The most memory that a connection uses before its first packet is complete, without TLS.
+const UNIDENTIFIED_BYTES: u64 = 4 << 10;
 
 /// Address of a client, and the queue of bytes for it.
 type Peer = (String, Rc<RefCell<conn::Outbox>>);
@@ -167,15 +170,24 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
     let Some(server) = monitor.0.get().cloned() else {
         return;
     };
+    let (room, tls_room) = (
+        gate.room(UNIDENTIFIED_BYTES),
+        gate.tls_room(UNIDENTIFIED_BYTES),
+    );
     loop {
-        let (stream, address) = next_connection(&listener, Purpose::FourLetterWord).await;
+        let (stream, mut guest, mut ticket) =
+            next_guest(&listener, Purpose::FourLetterWord, &room).await;
         if server.hub.is_leaving() {
             continue;
         }
         let (gate, server) = (Rc::clone(&gate), Rc::clone(&server));
+        let tls_room = tls_room.clone();
         spawn_local(async move {
-            let address = address.to_string();
-            let Some((stream, proof)) = gate.enter(stream, &address).await else {
+            let address = guest.address().to_string();
+            let entered = gate
+                .enter(stream, (&mut guest, &mut ticket), &tls_room)
+                .await;
+            let Some((stream, proof)) = entered else {
                 return;
             };
             if let Err(why) = gate.admit_client(&proof) {
@@ -184,6 +196,7 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
                 });
             }
             let ids = gate.security().identities(proof.subject.as_deref());
+            drop(ticket);
             conn::run(server, Arc::clone(gate.security()), stream, address, ids).await;
         });
     }

@@ -6,6 +6,10 @@ use std::io;
 use anyhow::Context;
 use tokio::net::{TcpListener, TcpSocket};
 
+/// The connections that may wait to be accepted, as when all clients reconnect at once. The system
+/// lowers it to its own limit.
+const BACKLOG: u16 = u16::MAX;
+
 /// `dual_stack` lists the settings in which 0.0.0.0 stands for IPv6 too.
 pub(super) async fn bind(
     flag: &str,
@@ -22,7 +26,12 @@ pub(super) async fn bind(
             bound => return bound.with_context(|| format!("cannot listen on {flag} {address}")),
         }
     }
-    TcpListener::bind(address)
+    let listen = async {
+        let listener = TcpListener::bind(address).await?;
+        socket2::SockRef::from(&listener).listen(BACKLOG.into())?;
+        io::Result::Ok(listener)
+    };
+    listen
         .await
         .with_context(|| format!("cannot listen on {flag} {address}"))
 }
@@ -32,7 +41,7 @@ fn both_families(port: u16) -> io::Result<TcpListener> {
     socket2::SockRef::from(&socket).set_only_v6(false)?;
     socket.set_reuseaddr(true)?;
     socket.bind((Ipv6Addr::UNSPECIFIED, port).into())?;
-    socket.listen(1024)
+    socket.listen(BACKLOG.into())
 }
 
 /// Opens a port that need not be set. With `may_fail`, the server warns and does without one that cannot be opened.

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::lobby::{Guest, Lobby, MOMENT, Room, Ticket};
 use super::peer_proxy;
 use super::plain_connections::Plain;
 use super::stream::{Binding, Proof, Protocol, Stream};
@@ -30,6 +31,10 @@ const RELOAD_EVERY: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection. No HTTP request begins with it, and no packet of ZooKeeper's protocol is so
 /// long.
 const HANDSHAKE: u8 = 0x16;
+/// The most memory that TLS adds to an unidentified connection. A handshake message can have 64 KiB.
+const TLS_BYTES: u64 = 80 << 10;
+/// A program that makes many handshakes at once needs longer for each.
+const TLS_MOMENT: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
 pub(crate) struct Gate {
@@ -41,6 +46,7 @@ pub(crate) struct Gate {
     /// The proxy for all connections to other members, with which `otterkeeper dev` splits its cluster.
     proxy: Option<SocketAddr>,
     plain: Plain,
+    lobby: Lobby,
 }
 
 impl Gate {
@@ -60,6 +66,7 @@ impl Gate {
             turns: Turns::new(HANDSHAKE_STEPS),
             proxy,
             plain: Plain::default(),
+            lobby: Lobby::default(),
         }))
     }
 
@@ -73,6 +80,7 @@ impl Gate {
             turns: Turns::new(HANDSHAKE_STEPS),
             proxy: None,
             plain: Plain::default(),
+            lobby: Lobby::default(),
         })
     }
 
@@ -93,16 +101,37 @@ impl Gate {
         &self.plain
     }
 
-    /// Lets a connection in, with TLS if it begins so. `None` if it has ended.
-    pub(crate) async fn enter(&self, stream: TcpStream, address: &str) -> Option<(Stream, Proof)> {
+    pub(crate) const fn lobby(&self) -> &Lobby {
+        &self.lobby
+    }
+
+    /// Opens a room for unidentified connections that can use `bytes` each.
+    pub(crate) fn room(&self, bytes: u64) -> Room {
+        self.lobby.room(bytes, MOMENT)
+    }
+
+    /// Opens a room for those that use TLS in addition.
+    pub(crate) fn tls_room(&self, bytes: u64) -> Room {
+        self.lobby.room(bytes + TLS_BYTES, TLS_MOMENT)
+    }
+
+    /// Lets a connection in. If it starts with TLS, it moves to `tls_room`. `None` if it has ended.
+    pub(crate) async fn enter(
+        &self,
+        stream: TcpStream,
+        (guest, ticket): (&mut Guest, &mut Ticket),
+        tls_room: &Room,
+    ) -> Option<(Stream, Proof)> {
         let Some(tls) = &self.tls else {
             return Some((Stream::Plain(stream), Proof::default()));
         };
+        let address = &guest.address().to_string();
         let enter = async {
             let mut first = [0];
             match stream.peek(&mut first).await? {
                 0 => Err(io::Error::from(ErrorKind::UnexpectedEof)),
                 _ if first == [HANDSHAKE] && self.port_tls != PortTls::Off => {
+                    guest.move_to(tls_room, ticket).await;
                     let (stream, proof) = self.turns.run(tls.accept(stream, self.protocol)).await?;
                     Ok((Stream::Encrypted(stream), proof))
                 }

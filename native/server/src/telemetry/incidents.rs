@@ -34,6 +34,10 @@ pub(crate) enum Incident {
     ClientAhead,
     /// A connection was closed: its client expects another cluster.
     WrongEnsemble,
+    /// A connection was closed: its client did not finish a request that it had started.
+    StalledRequest,
+    /// A connection was closed: it was the oldest of too many without a session or a request.
+    TooManyUnidentified,
     /// A SASL login has failed.
     FailedLogin,
     /// A write was refused, because it is too long.
@@ -48,7 +52,7 @@ pub(crate) enum Incident {
 
 impl Incident {
     /// All kinds. Their order is that of the enum.
-    pub(crate) const ALL: [Self; 15] = [
+    pub(crate) const ALL: [Self; 17] = [
         Self::TooManyConnections,
         Self::TooManyFiles,
         Self::NoSession,
@@ -59,6 +63,8 @@ impl Incident {
         Self::CrowdedAddress,
         Self::ClientAhead,
         Self::WrongEnsemble,
+        Self::StalledRequest,
+        Self::TooManyUnidentified,
         Self::FailedLogin,
         Self::LongWrite,
         Self::SessionExpired,
@@ -79,6 +85,8 @@ impl Incident {
             Self::CrowdedAddress => "too_many_from_address",
             Self::ClientAhead => "client_ahead",
             Self::WrongEnsemble => "wrong_ensemble",
+            Self::StalledRequest => "request_not_finished",
+            Self::TooManyUnidentified => "too_many_unidentified",
             Self::FailedLogin
             | Self::LongWrite
             | Self::SessionExpired

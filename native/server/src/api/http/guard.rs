@@ -413,19 +413,11 @@ mod tests {
     use crate::security::Secret;
 
     fn arrival(is_encrypted: bool, subject: Option<&str>) -> Arrival {
-        Arrival {
-            address: "127.0.0.1:1".parse().unwrap(),
-            is_local: true,
-            may_stay: true,
-            is_for_administrators: false,
-            socket: -1,
-            hang_up: Default::default(),
-            proof: Proof {
-                binding: is_encrypted.then_some([0; 32]),
-                subject: subject.map(Into::into),
-                is_member: false,
-            },
-        }
+        Arrival::local(Proof {
+            binding: is_encrypted.then_some([0; 32]),
+            subject: subject.map(Into::into),
+            is_member: false,
+        })
     }
 
     #[test]

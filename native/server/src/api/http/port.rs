@@ -1,20 +1,26 @@
 //! The HTTP port: each connection gets a task of its own, and is closed when it stays silent.
 
+use core::cell::Cell;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use core::time::Duration;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
+use hyper::Request;
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
+use tokio::time::timeout;
 
-use crate::net::accept::next_connection;
+use crate::net::accept::next_guest;
+use crate::net::lobby::Guest;
 use crate::net::stream::Proof;
 use crate::net::transport::Gate;
 use crate::os::open_files::{Purpose, has_room};
@@ -23,8 +29,13 @@ use crate::os::open_files::{Purpose, has_room};
 /// become a WebSocket is no concern of this limit.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
+/// The memory of a connection that has sent nothing.
+const SILENT_BYTES: u64 = 4 << 10;
+/// The most memory that a connection uses while it waits for a request's head, without TLS.
+const UNIDENTIFIED_BYTES: u64 = 64 << 10;
+
 /// The connection that a request came on.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Arrival {
     pub(super) address: SocketAddr,
     /// Whether it comes from this machine.
@@ -39,6 +50,26 @@ pub(super) struct Arrival {
     pub(super) hang_up: Arc<Notify>,
     /// What the client has proved by TLS.
     pub(super) proof: Proof,
+    /// Gives a WebSocket the ticket that it holds until it is admitted.
+    pub(super) guest: Guest,
+}
+
+#[cfg(test)]
+impl Arrival {
+    /// A local connection without a socket.
+    pub(super) fn local(proof: Proof) -> Self {
+        let address = (Ipv4Addr::LOCALHOST, 1).into();
+        Self {
+            address,
+            is_local: true,
+            may_stay: true,
+            is_for_administrators: false,
+            socket: -1,
+            hang_up: Arc::default(),
+            proof,
+            guest: Gate::open().room(UNIDENTIFIED_BYTES).guest(-1, address),
+        }
+    }
 }
 
 /// What a port serves.
@@ -91,17 +122,34 @@ pub(super) async fn serve(
     silence_limit: Duration,
 ) {
     let routes = routes.into();
+    let silent = gate.room(SILENT_BYTES);
+    let rooms = Rc::new((
+        gate.room(UNIDENTIFIED_BYTES),
+        gate.tls_room(UNIDENTIFIED_BYTES),
+    ));
     loop {
-        let (stream, address) = next_connection(&listener, Purpose::Http).await;
+        let (stream, mut guest, mut ticket) = next_guest(&listener, Purpose::Http, &silent).await;
+        let (address, rooms) = (guest.address(), Rc::clone(&rooms));
         let may_stay = has_room(&stream, Purpose::Session);
         let is_local = stream
             .local_addr()
             .is_ok_and(|own| is_local(address.ip(), own.ip()));
         let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
         spawn_local(async move {
-            let Some((stream, proof)) = gate.enter(stream, &address.to_string()).await else {
+            let (plain_room, tls_room) = &*rooms;
+            let Ok(Ok(1)) = timeout(silence_limit, stream.peek(&mut [0])).await else {
                 return;
             };
+            let entered = gate
+                .enter(stream, (&mut guest, &mut ticket), tls_room)
+                .await;
+            let Some((stream, proof)) = entered else {
+                return;
+            };
+            if proof.binding.is_none() {
+                guest.move_to(plain_room, &mut ticket).await;
+            }
+            let ticket = Cell::new(ticket);
             let hang_up = Arc::<Notify>::default();
             let arrival = Arrival {
                 address,
@@ -111,16 +159,22 @@ pub(super) async fn serve(
                 may_stay,
                 is_for_administrators,
                 proof,
+                guest,
             };
-            let router = router.layer(Extension(arrival));
+            let router = TowerToHyperService::new(router);
+            let service = service_fn(move |mut request: Request<Incoming>| {
+                drop(ticket.take());
+                request.extensions_mut().insert(arrival.clone());
+                router.call(request)
+            });
             let connection = http1::Builder::new()
                 .timer(TokioTimer::new())
                 .header_read_timeout(silence_limit)
-                .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router))
+                .serve_connection(TokioIo::new(stream), service)
                 .with_upgrades();
             tokio::select! {
                 // An error means that the client is gone or silent.
-                _ = connection => {}
+                _ = Box::pin(connection) => {}
                 () = hang_up.notified() => {}
             }
         });
@@ -131,6 +185,7 @@ pub(super) async fn serve(
 mod tests {
     use core::future::pending;
 
+    use axum::Extension;
     use axum::routing::get;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

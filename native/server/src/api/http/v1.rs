@@ -133,15 +133,7 @@ mod tests {
 
     #[test]
     fn the_description_has_every_route_and_no_other() {
-        let arrival = Arrival {
-            address: "127.0.0.1:1".parse().unwrap(),
-            may_stay: true,
-            socket: -1,
-            hang_up: Arc::default(),
-            is_for_administrators: false,
-            is_local: true,
-            proof: Proof::default(),
-        };
+        let arrival = Arrival::local(Proof::default());
         // Each call to the node fails, because nothing runs them.
         let (site, _) = SiteHandle::new(Arc::default());
         let router = router(0)

@@ -9,10 +9,11 @@ use tokio::net::TcpListener;
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 
+use super::UNIDENTIFIED_BYTES;
 use super::collect::host_name;
 use super::conn::{HANDSHAKE_LIMIT, linger};
 use super::four_letter_words::{self, Allowed, Facts, MoreFacts};
-use crate::net::accept::next_connection;
+use crate::net::accept::next_guest;
 use crate::net::stream::Stream;
 use crate::net::transport::Gate;
 use crate::os::open_files::Purpose;
@@ -25,16 +26,25 @@ pub(crate) async fn serve_words(
     words: &Allowed,
 ) -> Infallible {
     let words = Rc::new(words.clone());
+    let (room, tls_room) = (
+        gate.room(UNIDENTIFIED_BYTES),
+        gate.tls_room(UNIDENTIFIED_BYTES),
+    );
     loop {
-        let (stream, address) = next_connection(listener, Purpose::FourLetterWord).await;
+        let (stream, mut guest, mut ticket) =
+            next_guest(listener, Purpose::FourLetterWord, &room).await;
+        let tls_room = tls_room.clone();
         let (gate, words) = (Rc::clone(gate), Rc::clone(&words));
         spawn_local(async move {
-            let entered = gate.enter(stream, &address.to_string()).await;
+            let entered = gate
+                .enter(stream, (&mut guest, &mut ticket), &tls_room)
+                .await;
             if let Some((stream, proof)) = entered
                 && gate.admit_client(&proof).is_ok()
             {
                 serve_one(stream, &words, gate.security(), proof.subject.as_deref()).await;
             }
+            drop(ticket);
         });
     }
 }

@@ -1,0 +1,77 @@
+//! Connections without a session or a request make way for newcomers, but only after a moment.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use futures_util::future::join_all;
+use otterkeeper_rig::wire::Wire;
+use otterkeeper_tests::credentials::Credentials;
+use otterkeeper_tests::process::{
+    Cluster, PATIENCE, Request, http, limit_files, metric, skip_unless_linux, word,
+};
+
+const DROPPED: &str = "connections_closed_total{reason=\"too_many_unidentified\"}";
+const LEAST_BUDGET: &str = "--memory-bytes=128MiB";
+
+fn silent(address: &str, count: usize) -> Vec<TcpStream> {
+    let connect = |_| TcpStream::connect(address).expect("the port is open");
+    (0..count).map(connect).collect()
+}
+
+fn is_closed(mut stream: &TcpStream) -> bool {
+    stream.set_nonblocking(true).unwrap();
+    matches!(stream.read(&mut [0]), Ok(0))
+}
+
+#[test]
+fn the_oldest_of_too_many_is_dropped() {
+    let cluster = Cluster::start_with(1, &[LEAST_BUDGET]);
+    let server = cluster.member(0);
+    let crowd = silent(&server.http, 300);
+    assert_eq!(metric(&server.http, DROPPED), Some(0), "silence is cheap");
+    for mut stream in &crowd {
+        stream.write_all(b"GET / HT").unwrap();
+    }
+    assert!(metric(&server.http, DROPPED) > Some(100));
+    assert!(is_closed(&crowd[0]) && !is_closed(&crowd[299]));
+}
+
+#[test]
+fn silent_connections_give_up_their_files() {
+    if skip_unless_linux("prlimit") {
+        return;
+    }
+    let mut cluster = Cluster::start(3);
+    limit_files(cluster.process(0), 256);
+    let (zk, web) = (cluster.member(0).zk.clone(), cluster.member(0).http.clone());
+    let crowd = silent(&web, 400);
+    assert_eq!(http(&web, "GET", "/healthz").map(|it| it.0), Some(200));
+    assert!(is_closed(&crowd[0]));
+    assert_eq!(word(&zk, "ruok"), "imok");
+    let _session = Wire::session(&zk, 30_000);
+    cluster.kill(1);
+    cluster.run(1);
+    cluster.wait(1);
+    cluster.wait_for_peers(0, 2);
+}
+
+#[tokio::test]
+async fn a_storm_of_handshakes_does_not_evict_itself() {
+    let credentials = Credentials::make("storm");
+    let flags = credentials.flags();
+    let flags: Vec<_> = flags
+        .iter()
+        .map(String::as_str)
+        .chain([LEAST_BUDGET])
+        .collect();
+    let cluster = Cluster::launch(1, &flags);
+    credentials.wait(&cluster, 0);
+    let (request, tls) = (
+        Request::new(&cluster.member(0).http, "GET /healthz"),
+        credentials.tls(),
+    );
+    let storm = join_all((0..150).map(|_| request.send_with(Some(&tls))));
+    for reply in tokio::time::timeout(PATIENCE, storm).await.unwrap() {
+        assert_eq!(reply.expect("it is served").code, 200);
+    }
+}
