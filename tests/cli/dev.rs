@@ -289,6 +289,12 @@ fn other_sites_are_refused() {
         ];
         assert_eq!(codes, [403; 4], "{foreign}");
     }
+    let page = Request::new(&dev.page, "GET /").headers([&host]).send();
+    let (head, policy) = (
+        page.unwrap().head,
+        "content-security-policy: frame-ancestors 'self'",
+    );
+    assert!(head.lines().any(|it| it == policy), "{head}");
     assert_eq!(dev.code("PUT /api/v1/znodes/x", &own, "x"), 201);
     assert_eq!(dev.code("GET /ws", &format!("{own}\r\n{upgrade}"), ""), 101);
     assert_eq!(

@@ -137,6 +137,27 @@ fn only_listed_origins_get_in() {
 }
 
 #[test]
+fn only_listed_origins_may_frame_the_page() {
+    for (flags, ancestors) in [
+        (&[][..], "'self'"),
+        (
+            &["--allowed-origins=https://App.example:443/,http://localhost:3000"],
+            "'self' https://app.example http://localhost:3000",
+        ),
+    ] {
+        let admin = free_address();
+        let cluster = Cluster::start_with(1, &[flags, &["--admin-listen", &admin]].concat());
+        let policy = format!("content-security-policy: frame-ancestors {ancestors}");
+        for server in [cluster.servers(), admin] {
+            for line in ["GET /", "GET /index.html"] {
+                let head = Request::new(&server, line).send().unwrap().head;
+                assert!(head.lines().any(|it| it == policy), "{head}");
+            }
+        }
+    }
+}
+
+#[test]
 fn the_admin_token_works_where_administration_is_served() {
     let admin = free_address();
     let cluster = Cluster::start_with(1, &["--admin-token=kelp", "--admin-listen", &admin]);

@@ -1,6 +1,7 @@
 //! What clients and operators talk to: HTTP, the WebSocket and ZooKeeper's protocol.
 
 pub(crate) mod cluster_report;
+pub mod framing;
 pub mod http;
 mod largest_subtrees;
 pub(crate) mod memory;

@@ -57,8 +57,10 @@ fn answer(mut stream: &TcpStream, folder: &Path) -> io::Result<()> {
         None => ("404 Not Found", ("text/plain", Vec::new())),
     };
     let length = body.len();
+    // This page later controls the nodes without being reloaded, so no other site may frame it.
     let head = format!(
         "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\n\
+         Content-Security-Policy: frame-ancestors 'self'\r\n\
          Cache-Control: no-store\r\nConnection: close\r\n\r\n"
     );
     stream.write_all(&[head.into_bytes(), body].concat())
@@ -108,5 +110,17 @@ mod tests {
         let missing = "HTTP 404 Not Found";
         let replies = serve_during(listener, &page, ask).unwrap();
         assert_eq!(replies, ["otter", "building\n", missing, missing]);
+    }
+
+    #[test]
+    fn no_other_site_may_frame_the_page() {
+        let page = tempfile::tempdir().unwrap();
+        fs::write(page.path().join("index.html"), "otter").unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        stream.write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
+        let reply = serve_during(listener, page.path(), || io::read_to_string(stream));
+        let reply = reply.unwrap().unwrap();
+        assert!(reply.contains("\r\nContent-Security-Policy: frame-ancestors 'self'\r\n"));
     }
 }

@@ -121,8 +121,8 @@ async fn supervise(args: &Args, data: &Path) -> anyhow::Result<()> {
         shared,
     });
     let listener = listener.tap_io(|stream| drop(stream.set_nodelay(true)));
-    let server = axum::serve(listener, routes::router(Arc::clone(&supervisor)));
-    tokio::spawn(server.into_future());
+    let router = routes::router(Arc::clone(&supervisor), &args.allowed_origins);
+    tokio::spawn(axum::serve(listener, router).into_future());
 
     let outcome = tokio::select! {
         _ = signals.next() => Ok(()),

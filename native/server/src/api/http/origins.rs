@@ -1,4 +1,4 @@
-//! The CORS headers with which browsers let pages of `allowed-origins` use the HTTP API.
+//! The headers with which browsers let pages of `allowed-origins` use the HTTP API, and frame ours.
 
 use core::time::Duration;
 
@@ -6,9 +6,12 @@ use axum::Router;
 use axum::http::{Method, header};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
+use crate::api::framing;
+
 const PREFLIGHT_CACHE: Duration = Duration::from_secs(600);
 
 pub(super) fn with_cors(router: Router, origins: &[String]) -> Router {
+    let router = framing::restrict(router, origins);
     if origins.is_empty() {
         return router;
     }

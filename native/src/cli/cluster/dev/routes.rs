@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
-use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::http::{Method, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get, post};
@@ -14,6 +14,7 @@ use bytes::Bytes;
 use otterkeeper_api::dev::{
     DemoRequest, ExpireRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest,
 };
+use otterkeeper_server::api::framing;
 use otterkeeper_server::api::http::{Refusal, from_json, no_route, page_file, wrong_method};
 use otterkeeper_server::security::Secret;
 use tokio::time::timeout;
@@ -49,9 +50,9 @@ impl Supervisor {
     }
 }
 
-pub(super) fn router(supervisor: Arc<Supervisor>) -> Router {
+pub(super) fn router(supervisor: Arc<Supervisor>, allowed_origins: &[String]) -> Router {
     let at = |name| format!("{ROOT}/{name}");
-    Router::new()
+    let router = Router::new()
         .route(ROOT, get(async |own: Own| own.reply()))
         .route(&at("kill"), post(kill))
         .route(&at("restart"), post(restart))
@@ -67,17 +68,14 @@ pub(super) fn router(supervisor: Arc<Supervisor>) -> Router {
         .method_not_allowed_fallback(wrong_method)
         .fallback(async |own: Own, request: Request| relay(&own.shared, request).await)
         .layer(from_fn_with_state(Arc::clone(&supervisor), admit))
-        .with_state(supervisor)
+        .with_state(supervisor);
+    framing::restrict(router, allowed_origins)
 }
 
 /// Serves the page, to which any site may link. Everything else is only for the page itself and for programs.
 async fn admit(own: Own, request: Request, next: Next) -> Result<Response, Refusal> {
     check_host(request.headers())?;
-    if let Some(mut file) = page(&request) {
-        // In a frame, another site could trick a visitor into pressing the buttons.
-        let no_frames = HeaderValue::from_static("SAMEORIGIN");
-        file.headers_mut()
-            .insert(header::X_FRAME_OPTIONS, no_frames);
+    if let Some(file) = page(&request) {
         return Ok(file);
     }
     check_origin(request.headers())?;
