@@ -24,13 +24,13 @@ struct Device {
 
 impl Device {
     /// Returns the reason if this machine does not allow it.
-    fn mount(folder: &Path) -> Result<Self, String> {
+    fn mount(folder: &Path, options: &str) -> Result<Self, String> {
         let image = folder.join("image");
         File::create(&image).unwrap().set_len(IMAGE_BYTES).unwrap();
         let script = "exec 2>&1; mkdir disk && mkfs.ext4 -q -b 4096 image && \
-                      mount -o loop image disk && cd disk && echo mounted && read -r _";
+                      mount -o \"loop,$0\" image disk && cd disk && echo mounted && read -r _";
         let mut holder = Command::new("unshare")
-            .args(["--mount", "sh", "-c", script])
+            .args(["--mount", "sh", "-c", script, options])
             .current_dir(folder)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -81,8 +81,18 @@ impl Drop for Device {
 
 #[test]
 fn damage_below_the_page_cache_is_repaired() {
+    assert_damage_is_repaired("data=ordered");
+}
+
+/// With this option, ext4 accepts `O_DIRECT` and reads the cache all the same.
+#[test]
+fn damage_is_repaired_where_direct_reads_are_cached() {
+    assert_damage_is_repaired("data=journal");
+}
+
+fn assert_damage_is_repaired(mount_options: &str) {
     let folder = temp_folder();
-    let device = match Device::mount(folder.path()) {
+    let device = match Device::mount(folder.path(), mount_options) {
         Ok(device) => device,
         Err(reason) => return skip(&format!("it needs root and a loop device ({reason})")),
     };

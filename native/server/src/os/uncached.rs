@@ -10,8 +10,8 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// Direct reads need their buffer, offset and length aligned to the device's blocks.
 const ALIGNMENT: usize = 4_096;
 
-/// A file that is read with `O_DIRECT`. If the file system refuses that, the file is evicted from
-/// the cache and then read as usual. Other systems than Linux only read it as usual.
+/// A file that is evicted from the cache, and then read with `O_DIRECT` unless the file system
+/// refuses that. Other systems than Linux only read it as usual.
 pub(crate) struct UncachedFile {
     path: PathBuf,
     file: File,
@@ -28,12 +28,15 @@ pub(crate) struct UncachedFile {
 impl UncachedFile {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
         match open_direct(path) {
-            Err(error) if is_refusal(&error) => Self::new(path, open_evicted(path)?, false),
+            Err(error) if is_refusal(&error) => Self::new(path, File::open(path)?, false),
             file => Self::new(path, file?, true),
         }
     }
 
     fn new(path: &Path, file: File, is_direct: bool) -> io::Result<Self> {
+        // Some file systems accept `O_DIRECT` and read the cache anyway: btrfs with compression,
+        // and ext4 with `data=journal`.
+        evict(&file);
         let length = file.metadata()?.len();
         let chunk = length.min(CHUNK_BYTES as u64) as usize;
         Ok(Self {
@@ -60,7 +63,7 @@ impl UncachedFile {
         let length = match self.file.read_at(chunk, self.offset) {
             // Some file systems accept the flag, but not this alignment.
             Err(error) if self.is_direct && is_refusal(&error) => {
-                self.file = open_evicted(&self.path)?;
+                self.file = File::open(&self.path)?;
                 self.is_direct = false;
                 self.file.read_at(chunk, self.offset)?
             }
@@ -121,18 +124,16 @@ fn open_direct(_: &Path) -> io::Result<File> {
     Err(ErrorKind::Unsupported.into())
 }
 
-fn open_evicted(path: &Path) -> io::Result<File> {
-    let file = File::open(path)?;
+#[cfg(target_os = "linux")]
+fn evict(file: &File) {
+    use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+
     // All of the file, because Linux keeps a folio that a range covers only in part.
-    #[cfg(target_os = "linux")]
-    let _ = nix::fcntl::posix_fadvise(
-        &file,
-        0,
-        0,
-        nix::fcntl::PosixFadviseAdvice::POSIX_FADV_DONTNEED,
-    );
-    Ok(file)
+    let _ = posix_fadvise(file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
 }
+
+#[cfg(not(target_os = "linux"))]
+fn evict(_: &File) {}
 
 #[cfg(test)]
 mod tests {
@@ -148,7 +149,7 @@ mod tests {
             assert!(read(&path).unwrap() == bytes, "{length}");
 
             let mut found = Vec::new();
-            let evicted = UncachedFile::new(&path, open_evicted(&path).unwrap(), false);
+            let evicted = UncachedFile::new(&path, File::open(&path).unwrap(), false);
             evicted.unwrap().read_to_end(&mut found).unwrap();
             assert!(found == bytes, "{length}");
         }
