@@ -113,6 +113,17 @@ fn limits_of_a_session_are_named() {
 }
 
 #[test]
+fn a_multi_read_that_is_too_long_is_named() {
+    let cluster = Cluster::start(1);
+    let mut socket = Socket::with_session(&cluster);
+    let data = json!({ "text": "x".repeat(1_000_000) });
+    socket.ask(json!({ "op": "create", "path": "/long", "data": data }));
+    let reads = vec![json!({ "op": "get", "path": "/long" }); 68];
+    let request = json!({ "op": "multi_read", "ops": reads });
+    socket.is_refused(request, "QUOTA_EXCEEDED", "too long for one reply");
+}
+
+#[test]
 fn the_rate_limit_is_named() {
     let cluster = Cluster::start_with(1, &["--requests-per-second=1"]);
     let mut socket = Socket::with_session(&cluster);

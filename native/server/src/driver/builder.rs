@@ -37,8 +37,9 @@ impl Job {
         let (reply, cause) = self.deferred.reply_with_cause();
         let reply = config_znode::shown(reply, self.reader, || self.config.clone());
         match self.encoder {
-            Some(encode) => Built::Encoded(reply.zxid, encode(reply)),
-            None => Built::Plain(reply, cause),
+            // An encoder knows nothing of causes, and a refusal is short.
+            Some(encode) if cause.is_none() => Built::Encoded(reply.zxid, encode(reply)),
+            _ => Built::Plain(reply, cause),
         }
     }
 }
