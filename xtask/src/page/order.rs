@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use anyhow::{Context, Result};
+use wasm_encoder::{NameMap, NameSection, Section};
+use wasmparser::{Parser, Payload, TypeRef};
 
-const IMPORT_SECTION: u8 = 2;
-const CODE_SECTION: u8 = 10;
 /// Two functions are alike if they share runs of this many bytes.
 const RUN: usize = 7;
 /// A run that occurs in more functions than this says nothing about them.
@@ -18,14 +18,13 @@ pub(super) fn name_by_similarity(module: &mut Vec<u8>) -> Result<()> {
     let (imports, bodies) = functions(module).context("the page's module is malformed")?;
     let mut ranks: Vec<_> = chain(&bodies).into_iter().zip(0..).collect();
     ranks.sort_unstable();
-    let mut names = number(ranks.len());
+    let mut names = NameMap::new();
     for (function, rank) in ranks {
-        names.extend(number(imports + function));
-        names.extend(sized(format!("z{rank:06}").as_bytes()));
+        names.append(u32::try_from(imports + function)?, &format!("z{rank:06}"));
     }
-    // A custom section, whose first subsection names the functions.
-    module.push(0);
-    module.extend(sized(&[sized(b"name"), vec![1], sized(&names)].concat()));
+    let mut section = NameSection::new();
+    section.functions(&names);
+    section.append_to(module);
     Ok(())
 }
 
@@ -58,46 +57,27 @@ fn chain(bodies: &[&[u8]]) -> Vec<usize> {
     order
 }
 
-/// The number of imports, which are all functions, and the bodies of the other functions.
-fn functions(module: &[u8]) -> Option<(usize, Vec<&[u8]>)> {
-    let (mut rest, mut imports) = (module.get(8..)?, 0);
-    loop {
-        let id = *rest.split_off_first()?;
-        let mut section = take_sized(&mut rest)?;
-        if id == IMPORT_SECTION {
-            imports = take_number(&mut section)?;
-        } else if id == CODE_SECTION {
-            let bodies = (0..take_number(&mut section)?).map(|_| take_sized(&mut section));
-            return Some((imports, bodies.collect::<Option<_>>()?));
+/// The number of imported functions, and the bodies of the others.
+fn functions(module: &[u8]) -> wasmparser::Result<(usize, Vec<&[u8]>)> {
+    let (mut imports, mut bodies) = (0, Vec::new());
+    for payload in Parser::new(0).parse_all(module) {
+        match payload? {
+            Payload::ImportSection(section) => {
+                for import in section.into_imports() {
+                    imports += usize::from(matches!(import?.ty, TypeRef::Func(_)));
+                }
+            }
+            Payload::CodeSectionEntry(body) => bodies.push(body.as_bytes()),
+            _ => {}
         }
     }
-}
-
-/// Reads an unsigned LEB128 number.
-fn take_number(bytes: &mut &[u8]) -> Option<usize> {
-    let last = bytes.iter().position(|byte| *byte < 0x80)?;
-    let digits = bytes.split_off(..=last)?.iter().rev();
-    Some(digits.fold(0, |sum, byte| sum << 7 | usize::from(byte & 0x7f)))
-}
-
-fn take_sized<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = take_number(bytes)?;
-    bytes.split_off(..length)
-}
-
-fn number(value: usize) -> Vec<u8> {
-    match value {
-        ..0x80 => vec![value as u8],
-        _ => [vec![value as u8 | 0x80], number(value >> 7)].concat(),
-    }
-}
-
-fn sized(bytes: &[u8]) -> Vec<u8> {
-    [&number(bytes.len()), bytes].concat()
+    Ok((imports, bodies))
 }
 
 #[cfg(test)]
 mod tests {
+    use wasm_encoder::{CodeSection, EntityType, FunctionSection, ImportSection, Module};
+
     use super::*;
 
     #[test]
@@ -112,8 +92,22 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_leb128() {
-        assert_eq!(number(624_485), [0xe5, 0x8e, 0x26]);
-        assert_eq!(take_number(&mut &[0xe5, 0x8e, 0x26, 9][..]), Some(624_485));
+    fn functions_are_named_by_rank_and_numbered_after_the_imports() {
+        let mut imports = ImportSection::new();
+        imports.import("host", "call", EntityType::Function(0));
+        let (mut types, mut code) = (FunctionSection::new(), CodeSection::new());
+        for body in ["the otter swims", "a raft floats", "the otter dives"] {
+            types.function(0);
+            code.raw(body.as_bytes());
+        }
+        let mut module = Module::new();
+        module.section(&imports).section(&types).section(&code);
+        let plain = module.finish();
+
+        let mut named = plain.clone();
+        name_by_similarity(&mut named).unwrap();
+        let names = b"\0\x23\x04name\x01\x1c\x03\x01\x07z000000\x02\x07z000002\x03\x07z000001";
+        assert_eq!(named, [&plain[..], names].concat());
+        assert!(name_by_similarity(&mut plain[..plain.len() - 1].to_vec()).is_err());
     }
 }
