@@ -133,7 +133,7 @@ class Container:
 
     def mount(self):
         program = SERVER
-        if (tag := self.spec["image"].split(":")[-1]) in ["0.1.2", "0.1.3", "0.1.4"]:
+        if (tag := self.spec["image"].split(":")[-1]) in ["0.1.2", "0.1.3", "0.1.4", "0.1.5"]:
             program = Path(os.environ["OTTERKEEPER_RELEASES"]) / f"otterkeeper-{tag}"
         command = "bwrap --die-with-parent --proc /proc --dev /dev --chdir /".split()
         for folder in ["/usr", "/bin", "/lib", "/lib64"]:

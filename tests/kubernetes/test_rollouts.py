@@ -186,7 +186,7 @@ def test_an_upgrade_waits_for_a_missing_pod(site):
         site.sh(manual("Enlarge the volumes")[0])
 
 
-@pytest.mark.parametrize(("version", "commit"), [("0.1.3", "78303f2"), ("0.1.4", "973b93a4")])
+@pytest.mark.parametrize(("version", "commit"), [("0.1.3", "78303f2"), ("0.1.4", "973b93a4"), ("0.1.5", "1c031226")])
 def test_upgrading_the_chart_of_a_release(site, tmp_path, version, commit):
     hosts = [NAME, f"*.{NAME}-members.{site.namespace}.svc.cluster.local"]
     authority = site.create_tls_secret(hosts + [f"{NAME}-{pod}.{NAME}-members" for pod in range(3)])

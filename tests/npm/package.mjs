@@ -119,7 +119,7 @@ test("failures name their cause on the oldest and the newest Node", async () => 
 });
 
 test("the programs of earlier releases compile and run", async () => {
-  const names = ["0.1.3", "0.1.4"].map((version) =>
+  const names = ["0.1.3", "0.1.4", "0.1.5"].map((version) =>
     save(`released-${version}.ts`, read(`tests/released/${version}/program.ts`)),
   );
   await run(node, [

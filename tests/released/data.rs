@@ -3,6 +3,7 @@
 pub(crate) mod v0_1_2;
 mod v0_1_3;
 mod v0_1_4;
+mod v0_1_5;
 
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;

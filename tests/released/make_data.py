@@ -9,6 +9,7 @@ LD_PRELOAD must name the library of `otterkeeper-disk`, whose slow syncs let a m
 """
 
 import base64
+import getpass
 import json
 import multiprocessing
 import os
@@ -418,7 +419,45 @@ def copied(cluster: Cluster, out: Path) -> None:
     cluster.archive(out / "copied", "1", "3", "secret")
 
 
+def queue(cluster: Cluster, out: Path) -> None:
+    """One job was finished and one set aside. A worker was killed at the third, and the fourth waits."""
+    for member in (1, 2, 3):
+        cluster.start(member, *cluster.peers())
+    time.sleep(5)
+    for job in ("finished", "bad", "held", "waiting"):
+        cluster.run("queue", "put", "/jobs", job)
+    take = [cluster.binary, "--server", cluster.http(1), "queue", "take", "/jobs"]
+    subprocess.run([*take, "--", "true"], check=True)
+    subprocess.run([*take, "--set-aside", "--", "false"], check=False)
+    # Its session outlasts the tests, and with it the claim and the receipt.
+    subprocess.run([*take, "--session-timeout=1h", "--", "sh", "-c", "kill -KILL $PPID"], check=False)
+    cluster.keep(cluster.session(), [1, 2, 3], out / "queue")
+
+
+def service(cluster: Cluster, out: Path, classpath: str) -> None:
+    """Like `saved`, for the packaged service. The cluster's folder stands for the machine's root."""
+    deploy, settings = Path(__file__).parent / "../../deploy", "etc/otterkeeper/otterkeeper.toml"
+    unit = (deploy / "otterkeeper.service").read_text().replace(" /etc/", f" {cluster.data}/etc/")
+    sample = (deploy / "otterkeeper.toml").read_text()
+    files = {
+        "usr/lib/systemd/system/otterkeeper.service": unit.replace("User=otterkeeper", f"User={getpass.getuser()}"),
+        "usr/share/otterkeeper/otterkeeper.toml": sample,
+        settings: sample,
+        "secret": "the secret of these members",
+    }
+    for name, content in files.items():
+        (cluster.data / name).parent.mkdir(parents=True, exist_ok=True)
+        (cluster.data / name).write_text(content)
+    check_and_save(cluster, classpath, f"--save={cluster.data / settings}", "--member-secret=@secret")
+    pack(out / "service.tar.gz", cluster.data, "etc", "var", "zookeeper")
+
+
 def saved(cluster: Cluster, out: Path, classpath: str) -> None:
+    check_and_save(cluster, classpath, "--save=otterkeeper.toml")
+    pack(out / "saved.tar.gz", cluster.data, *sorted(os.listdir(cluster.data)))
+
+
+def check_and_save(cluster: Cluster, classpath: str, *save: str) -> None:
     """The check observes a running ZooKeeper, and saves settings that only Java's command line has."""
     home, client = cluster.data / "zookeeper", cluster.port + 101
     home.mkdir()
@@ -431,10 +470,9 @@ def saved(cluster: Cluster, out: Path, classpath: str) -> None:
     script = "create /app kept\ncreate /secret hidden ip:10.0.0.1:cdrwa\nquit\n"
     subprocess.run(["java", "-cp", classpath, *shell], input=script, text=True, check=True)
     check = [cluster.binary, "serve", "--check", f"--zoo-cfg={home}/zoo.cfg", f"--listen={cluster.http(1)}"]
-    subprocess.run([*check, "--save=otterkeeper.toml"], cwd=cluster.data, check=True)
+    subprocess.run([*check, *save], cwd=cluster.data, check=True)
     servers.kill(zookeeper)
     (home / "zoo.cfg").unlink()
-    pack(out / "saved.tar.gz", cluster.data, *sorted(os.listdir(cluster.data)))
 
 
 def forward(port: int, to: int) -> None:
@@ -516,6 +554,8 @@ def main() -> None:
         "stopped": lambda it: stopped(it, out, clusters["ordinary"]),
         "copied": lambda it: copied(it, out),
         "saved": lambda it: saved(it, out, classpath),
+        "queue": lambda it: queue(it, out),
+        "service": lambda it: service(it, out, classpath),
     }
     with tempfile.TemporaryDirectory() as folder:
         try:

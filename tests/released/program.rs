@@ -5,18 +5,19 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use otterkeeper_tests::process::{Cluster, temp_folder};
+use otterkeeper_tests::process::{Cluster, Process, temp_folder};
 use otterkeeper_tests::workspace::{Workspace, root};
 
 use super::{path, run};
 
 /// Each program's folder and the name of its binary.
-const PROGRAMS: [(&str, &str); 5] = [
+const PROGRAMS: [(&str, &str); 6] = [
     ("0.1.0-program", "otterkeeper-released-program"),
     ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
     ("0.1.2-program", "otterkeeper-released-program-0-1-2"),
     ("0.1.3-program", "otterkeeper-released-program-0-1-3"),
     ("0.1.4-program", "otterkeeper-released-program-0-1-4"),
+    ("0.1.5-program", "otterkeeper-released-program-0-1-5"),
 ];
 
 /// Copies a folder unless the last copy is the same. Cargo goes by file times, so it then rebuilds exactly what changed.
@@ -120,8 +121,11 @@ fn programs_compile_and_run() {
 
     let cluster = Cluster::start(1);
     for (_, binary) in PROGRAMS {
-        let binary = target.join("fresh").join(binary);
-        run(&mut Command::new(&binary));
-        run(Command::new(&binary).arg(&cluster.member(0).http));
+        for arguments in [&[][..], &[&cluster.member(0).http]] {
+            let mut command = Command::new(target.join("fresh").join(binary));
+            // The test has no time limit, but `ends` has one.
+            let mut program = Process::logged(binary, command.args(arguments));
+            assert!(program.ends().success(), "{command:?}");
+        }
     }
 }

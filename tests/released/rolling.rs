@@ -293,32 +293,48 @@ fn members_found_a_cluster_with_0_1_3_and_replace_each_other() {
     found_together_with("0.1.3", 4);
 }
 
+#[test]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+fn members_found_a_cluster_with_0_1_4_and_replace_each_other() {
+    found_together_with("0.1.4", 5);
+}
+
+/// For a release that would found a cluster at the newest level, which leaves nothing to raise. It
+/// starts on directories at level 4, and still has to serve after the level is raised.
+fn serve_together_across_levels(version: &str) {
+    let released = release(version);
+    let cluster = Cluster::prepare_secure(3, "");
+    unpack("0.1.3/restored/members.tar.gz", cluster.folder());
+    under_load(cluster, &released, |cluster, load| {
+        replace_all(cluster, binary(), load);
+        let other = (cluster.wait_for_leader() + 1) % 3;
+        cluster.stop(other);
+        assert_member_holds_level_back(cluster, other);
+        cluster.run(other);
+        cluster.wait(other);
+        raise_level(cluster, 4, load);
+        for binary in [&released, binary()] {
+            replace_all(cluster, binary, load);
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+fn members_serve_together_with_0_1_4() {
+    serve_together_across_levels("0.1.4");
+}
+
 /// CI builds only this release.
 mod last_release {
     use super::*;
 
-    const VERSION: &str = "0.1.4";
+    const VERSION: &str = "0.1.5";
 
-    /// The release would found a cluster at the newest level, which leaves nothing to raise. So it
-    /// starts on directories at level 4, and still has to serve after the level is raised.
     #[test]
     #[ignore = "needs the server of the last release: cargo xtask test --full"]
     fn members_serve_together_before_and_after_the_level_is_raised() {
-        let released = release(VERSION);
-        let cluster = Cluster::prepare_secure(3, "");
-        unpack("0.1.3/restored/members.tar.gz", cluster.folder());
-        under_load(cluster, &released, |cluster, load| {
-            replace_all(cluster, binary(), load);
-            let other = (cluster.wait_for_leader() + 1) % 3;
-            cluster.stop(other);
-            assert_member_holds_level_back(cluster, other);
-            cluster.run(other);
-            cluster.wait(other);
-            raise_level(cluster, 4, load);
-            for binary in [&released, binary()] {
-                replace_all(cluster, binary, load);
-            }
-        });
+        serve_together_across_levels(VERSION);
     }
 
     #[test]

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use otterkeeper_core::base::id::{ConnId, NodeId};
+use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::cluster_view::leader;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::flight::recording::Recording;
-use otterkeeper_core::node::NodeInput;
+use otterkeeper_core::node::{Damage, DiskSpace, NodeInput, PeerReport};
 use otterkeeper_core::scenario::{
     Lesson, Order, Progress, RunRecord, holds, parse_settings, play, play_line,
 };
@@ -23,12 +23,13 @@ use super::{path, text, unpack};
 mod core_hash;
 
 /// The name of each release's core.
-const CORES: [(&str, &str); 5] = [
+const CORES: [(&str, &str); 6] = [
     ("0.1.0", "cde7dfecbe70"),
     ("0.1.1", "60a7f314a34a"),
     ("0.1.2", "3d8e988dfaf4"),
     ("0.1.3", "498a1c82c86e"),
     ("0.1.4", "fc09618019f2"),
+    ("0.1.5", "2bcb90cea653"),
 ];
 
 /// Whether this is the core that recorded a fixture. Only then must digests agree.
@@ -50,6 +51,7 @@ fn traces_are_played_again() {
         ("0.1.2/cluster", 313, None),
         ("0.1.3/cluster", 223, None),
         ("0.1.4/cluster", 99, None),
+        ("0.1.5/cluster", 318, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_calls(&bytes).expect("it is a trace");
@@ -139,6 +141,37 @@ fn a_trace_of_0_1_4_keeps_its_inputs() {
 }
 
 #[test]
+fn a_trace_of_0_1_5_keeps_its_facts() {
+    let bytes = fs::read(path("0.1.5/cluster.trace")).expect("it was kept");
+    let steps = decode_calls(&bytes).expect("it is a trace").steps;
+    let Some(TraceStep::Call { inputs, .. }) = steps.last() else {
+        panic!("it ends with a call");
+    };
+    let mut space = DiskSpace::default();
+    space.free = 4_000;
+    space.reusable = 300;
+    space.reserve = 20;
+    space.snapshot_file = 1;
+    let mut damage = Damage::default();
+    damage.data = true;
+    damage.directory = true;
+    let mut report = PeerReport::new(NodeId(2));
+    report.clock_ahead = Some(-5);
+    report.memory_share = Some(1 << 20);
+    report.lacks_room = true;
+    report.rejected = Some(Index(6));
+    let expected = [
+        NodeInput::SaveFailed(SaveId(7)),
+        NodeInput::CallerGone { tag: 8 },
+        NodeInput::DiskSpace(space),
+        NodeInput::MemoryShare(Some(1 << 21)),
+        NodeInput::Damage(damage),
+        NodeInput::PeerReports(vec![report]),
+    ];
+    assert_eq!(*inputs, expected);
+}
+
+#[test]
 fn a_flight_recording_shows_its_incident() {
     assert_eq!(incident("0.1.1/flight.tar.gz"), (vec![1, 2], 1449));
     assert_eq!(incident("0.1.2/flight.tar.gz"), (vec![1, 2], 1469));
@@ -184,9 +217,10 @@ fn a_record_is_played_again() {
 
 #[test]
 fn scripts_are_understood() {
-    let sim = play(&text("0.1.0/scenario.txt"))
-        .expect("each line is carried out, and each condition comes");
-    assert!(sim.counterexamples().is_empty());
+    for name in ["0.1.0/scenario.txt", "0.1.5/scenario.txt"] {
+        let sim = play(&text(name)).expect("each line is carried out, and each condition comes");
+        assert!(sim.counterexamples().is_empty(), "{name}");
+    }
 }
 
 /// Every name that a script can say: of a bug to plant, and of an invariant that may break.

@@ -2,6 +2,7 @@
 //! settings that the check saved.
 
 use std::fs;
+use std::path::Path;
 
 use otterkeeper_tests::process::{
     Process, binary, lock_fixed_ports, metric, otterkeeper, serve, temp_folder, wait_for_success,
@@ -63,17 +64,21 @@ fn an_old_copy_and_a_recovered_member_remember_what_they_are() {
     run(&cluster, 0, "get /later");
 }
 
+/// The check saves absolute paths, so they have to follow the files into this folder.
+pub(super) fn move_saved_paths(settings: &Path, folder: &Path) {
+    let saved = fs::read_to_string(settings).unwrap();
+    let (_, rest) = saved.split_once("\nzookeeper-data-dir = \"").unwrap();
+    let (old_folder, _) = rest.split_once("/zookeeper\"").unwrap();
+    let moved = saved.replace(old_folder, folder.to_str().unwrap());
+    fs::write(settings, moved).unwrap();
+}
+
 #[test]
 fn saved_settings_import_the_data_and_keep_zookeepers_limits() {
     let (_ports, folder) = (lock_fixed_ports(SAVED_PORT), temp_folder());
     unpack("0.1.4/saved.tar.gz", folder.path());
-    // The check saves absolute paths, so they have to follow the files.
     let file = folder.path().join("otterkeeper.toml");
-    let saved = fs::read_to_string(&file).unwrap();
-    let (_, rest) = saved.split_once("\nzookeeper-data-dir = \"").unwrap();
-    let (old_folder, _) = rest.split_once("/zookeeper\"").unwrap();
-    let moved = saved.replace(old_folder, folder.path().to_str().unwrap());
-    fs::write(&file, moved).unwrap();
+    move_saved_paths(&file, folder.path());
 
     let config = format!("--config={}", file.display());
     let contradicted = otterkeeper(&["serve", &config, "--check", "--request-bytes=1MiB"]);

@@ -8,12 +8,13 @@ use anyhow::{Context, Result};
 use crate::step::Step;
 
 /// The version and commit of each release, oldest first.
-const RELEASES: [(&str, &str); 5] = [
+const RELEASES: [(&str, &str); 6] = [
     ("0.1.0", "5701bd2339d7ce3433e1c07c4bf9df6f4fb08778"),
     ("0.1.1", "382689bcfd3404a0407c6f9d5ad9a0b300f6a2ec"),
     ("0.1.2", "b7afb89a9d886a6dc69176b241ebf0ca2e5bed62"),
     ("0.1.3", "78303f2278ef4f8090817e076e8bae3fd6959c37"),
     ("0.1.4", "973b93a461934e94a7abcbb2cce4f8abf00753a3"),
+    ("0.1.5", "1c03122644ae179900a65f3643729b07276966c8"),
 ];
 /// What to do if a commit is missing.
 pub(crate) const NEEDS_HISTORY: &str =
