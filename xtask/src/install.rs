@@ -273,7 +273,7 @@ pub(crate) fn nextest() -> Result<PathBuf> {
         .args(&[&folder])
         .without_env("CARGO_TARGET_DIR")
         .env("CARGO_PROFILE_DEV_DEBUG", "false")
-        .advice("install a prebuilt cargo-nextest on the PATH")
+        .advice("install a prebuilt cargo-nextest on the PATH, or run plain `cargo test`")
         .run()?;
     Ok(own)
 }

@@ -5,7 +5,6 @@ mod order;
 mod squeeze;
 
 use core::hash::Hasher;
-use core::time::Duration;
 use std::fs;
 use std::hash::DefaultHasher;
 use std::path::{Path, PathBuf};
@@ -113,7 +112,7 @@ pub(crate) fn compress(files: &[PathBuf]) -> Result<()> {
         .map(std::path::absolute)
         .collect::<Result<_, _>>()?;
     let step = Step::new("compress the page", tool("page-pack")?);
-    step.args(&files).run().map(drop)
+    step.args(&files).unlimited().run().map(drop)
 }
 
 /// Replaces the contents of `folder` with what `fill` writes, unless they were made from the same inputs.
@@ -176,6 +175,7 @@ pub(crate) fn bind(module: &Path, page: &Path, keep_names: bool) -> Result<()> {
         } else {
             "strip-names"
         }])
+        .unlimited()
         .run()
         .map(drop)
 }
@@ -211,7 +211,7 @@ fn optimise(program: &Path, module: &Path) -> Result<()> {
         .args(&["--reorder-functions-by-name", "--strip-debug"])
         .args(&BROWSER_FEATURES)
         .args(&[module, Path::new("-o"), module])
-        .limit(Duration::from_secs(1_200))
+        .unlimited()
         .run()
         .map(drop)
 }

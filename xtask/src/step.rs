@@ -21,7 +21,7 @@ use nix::unistd::Pid;
 
 use crate::screen::Progress;
 
-/// A step that takes longer than this is taken for hanging.
+/// A step that takes longer than this is taken for hanging, unless it is a build.
 const LIMIT: Duration = Duration::from_secs(30 * 60);
 /// The same for a step in the background, which may have to wait for CPU time.
 const BACKGROUND_LIMIT: Duration = Duration::from_secs(90 * 60);
@@ -29,12 +29,44 @@ const BACKGROUND_LIMIT: Duration = Duration::from_secs(90 * 60);
 const TAIL_LINES: usize = 60;
 const LOWEST_PRIORITY: i32 = 19;
 
+/// When a step is taken for hanging, and killed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Limit {
+    Never,
+    Total(Duration),
+    /// Each line of output restarts the clock.
+    Silence(Duration),
+}
+
+impl Limit {
+    /// Why a step must end that has run for `total`, and has printed nothing for `silent`.
+    fn exceeded(self, total: Duration, silent: Duration) -> Option<String> {
+        match self {
+            Self::Total(limit) if total > limit => {
+                Some(format!("took longer than {} s", limit.as_secs()))
+            }
+            Self::Silence(limit) if silent > limit => {
+                Some(format!("printed nothing for {} s", limit.as_secs()))
+            }
+            _ => None,
+        }
+    }
+}
+
+fn default_limit() -> Duration {
+    if IS_BACKGROUND.get() {
+        BACKGROUND_LIMIT
+    } else {
+        LIMIT
+    }
+}
+
 /// One command, with a name for the screen.
 pub(crate) struct Step {
     what: String,
     command: Command,
     advice: String,
-    limit: Duration,
+    limit: Limit,
     quiet: bool,
 }
 
@@ -57,17 +89,13 @@ impl Step {
             what: what.to_owned(),
             command,
             advice: String::new(),
-            limit: if IS_BACKGROUND.get() {
-                BACKGROUND_LIMIT
-            } else {
-                LIMIT
-            },
+            limit: Limit::Total(default_limit()),
             quiet: false,
         }
     }
 
     /// `cargo`, as it was called to run this program. The target folder is always `target`, whatever the
-    /// user's own settings name.
+    /// user's own settings name. It has no time limit.
     pub(crate) fn cargo(what: &str, arguments: &[&str]) -> Self {
         Self::new(
             what,
@@ -76,6 +104,7 @@ impl Step {
         .args(arguments)
         .env("CARGO_TARGET_DIR", crate::root().join("target"))
         .with_cargo_progress()
+        .unlimited()
     }
 
     /// Makes cargo report how many units it has compiled, although it does not write to a terminal.
@@ -121,7 +150,19 @@ impl Step {
 
     /// Ends the command when it takes longer.
     pub(crate) fn limit(mut self, limit: Duration) -> Self {
-        self.limit = limit;
+        self.limit = Limit::Total(limit);
+        self
+    }
+
+    /// For a build. An optimiser can be silent for any length of time on a busy machine.
+    pub(crate) fn unlimited(mut self) -> Self {
+        self.limit = Limit::Never;
+        self
+    }
+
+    /// For a command that compiles tests and then runs them, one of which may hang.
+    pub(crate) fn limit_silence(mut self) -> Self {
+        self.limit = Limit::Silence(default_limit());
         self
     }
 
@@ -153,9 +194,13 @@ impl Step {
         let mut file = File::create(crate::root().join(&log)).context("cannot write a log file")?;
         let mut progress = Progress::start(&self.what, self.quiet);
         let mut output = String::new();
-        let mut late = false;
+        let (mut last_line, mut late) = (started, None);
         loop {
-            match lines.recv_timeout(Duration::from_millis(500)) {
+            let line = lines.recv_timeout(Duration::from_millis(500));
+            if line.is_ok() {
+                last_line = Instant::now();
+            }
+            match line {
                 Ok(Line::Status(status)) => progress.show(&status),
                 Ok(Line::Output(line)) => {
                     progress.show(&line);
@@ -167,8 +212,10 @@ impl Step {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
             progress.tick();
-            if started.elapsed() > self.limit && !late {
-                late = true;
+            if late.is_none()
+                && let Some(why) = self.limit.exceeded(started.elapsed(), last_line.elapsed())
+            {
+                late = Some(why);
                 stop(&child, Signal::SIGKILL);
             }
         }
@@ -178,11 +225,8 @@ impl Step {
         if STOPPED.load(Ordering::SeqCst) {
             bail!("stopped while running `{typed}`");
         }
-        if late {
-            output.push_str(&format!(
-                "took longer than {} s and was terminated\n",
-                self.limit.as_secs()
-            ));
+        if let Some(why) = late {
+            output.push_str(&format!("{why} and was terminated\n"));
         }
         Ok(Outcome {
             status,
@@ -448,6 +492,18 @@ mod tests {
             .expect("it starts");
         assert!(!outcome.status.success());
         assert!(outcome.output.contains("took longer"));
+    }
+
+    #[test]
+    fn a_build_is_never_taken_for_hanging() {
+        let (day, moment) = (Duration::from_secs(86_400), Duration::from_secs(1));
+        let is_killed = |step: Step, silent| step.limit.exceeded(day, silent).is_some();
+        let cargo = || Step::cargo("a build", &["build"]);
+        assert!(!is_killed(cargo(), day));
+        assert!(!is_killed(in_background(cargo), day));
+        assert!(!is_killed(cargo().limit_silence(), moment));
+        assert!(is_killed(cargo().limit_silence(), day));
+        assert!(is_killed(Step::new("a test", "sh"), moment));
     }
 
     #[test]

@@ -113,7 +113,6 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
         print!("{list}");
         return Ok(ExitCode::SUCCESS);
     }
-    needs::check(&plan)?;
     let report = match &options.tally {
         Some(file) => Report::load(file)?,
         None => Report::default(),

@@ -126,6 +126,7 @@ impl Toolchain {
             Self::Installed => Step::cargo(what, &common).args(&[folder]).args(arguments),
             Self::Debian => Step::new(what, DEBIAN_FILES[1])
                 .with_cargo_progress()
+                .unlimited()
                 .without_env("RUSTUP_TOOLCHAIN")
                 .without_env("LD_LIBRARY_PATH")
                 .without_env("CARGO")

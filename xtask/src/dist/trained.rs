@@ -38,6 +38,7 @@ pub(crate) fn build_server() -> Result<PathBuf> {
     versus::exercise(&counting)?;
     Step::new("run simulated clusters", &counting)
         .args(&["sim", "--seeds", SEEDS])
+        .unlimited()
         .run()?;
     Step::new("merge the profiles", profdata)
         .args(&["merge", "--output"])

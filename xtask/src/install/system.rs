@@ -9,14 +9,34 @@ use std::process::Command;
 use anyhow::{Result, bail, ensure};
 
 use super::{browser, can_apt, debian, find, has};
+use crate::screen::say;
+use crate::step::stopped;
 
 /// Something that a command needs.
 #[derive(Clone, Copy)]
 pub(crate) struct Need {
-    name: &'static str,
+    pub(crate) name: &'static str,
     is_met: fn() -> bool,
     /// Its packages for each [`Manager`], separated by spaces.
     packages: [&'static str; 3],
+}
+
+impl PartialEq for Need {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+#[cfg(test)]
+impl Need {
+    /// A need that no package meets.
+    pub(crate) const fn fake(name: &'static str, is_met: fn() -> bool) -> Self {
+        Self {
+            name,
+            is_met,
+            packages: [""; 3],
+        }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -225,16 +245,26 @@ pub(super) fn faketime() -> Option<PathBuf> {
 /// Installs what is missing if this is root on a system with apt. Otherwise fails with a list of
 /// everything that is missing, and the command that installs it.
 pub(crate) fn require(needs: &[Need]) -> Result<()> {
-    // Several steps may need the same program.
-    let needs = BTreeMap::from_iter(needs.iter().map(|need| (need.name, *need)));
-    let missing = || Vec::from_iter(needs.values().copied().filter(|need| !(need.is_met)()));
-    let mut unmet = missing();
-    if !unmet.is_empty() && can_apt() {
-        debian(&Manager::Apt.packages(&unmet))?;
-        unmet = missing();
+    let mut missing = unmet(needs);
+    let packages = Manager::Apt.packages(&missing);
+    if !packages.is_empty() && can_apt() {
+        if let Err(error) = debian(&packages) {
+            ensure!(!stopped(), error);
+            say(&format!("{error:#}"));
+        }
+        missing = unmet(&missing);
     }
-    ensure!(unmet.is_empty(), advice(&unmet, Manager::of_this_system()));
+    ensure!(
+        missing.is_empty(),
+        advice(&missing, Manager::of_this_system())
+    );
     Ok(())
+}
+
+/// The needs that are not met, each once.
+pub(crate) fn unmet(needs: &[Need]) -> Vec<Need> {
+    let needs = BTreeMap::from_iter(needs.iter().map(|need| (need.name, *need)));
+    needs.into_values().filter(|it| !(it.is_met)()).collect()
 }
 
 /// Makes sure that `cargo VERB` exists, which is rustup's `component`.

@@ -24,6 +24,7 @@ pub(super) fn module(wasm_opt: &Path, page: &Path) -> Result<()> {
         .args(&["--strip-target-features"])
         .args(&BROWSER_FEATURES)
         .args(&[&module, Path::new("-o"), &module])
+        .unlimited()
         .run()?;
     let bindings = page.join("otterkeeper.js");
     let text = rename(fs::read_to_string(&bindings)?, &renamed.output)?;

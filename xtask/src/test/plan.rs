@@ -117,6 +117,15 @@ mod tests {
     }
 
     #[test]
+    fn tests_without_a_server_or_a_browser_need_no_other_program() {
+        let plan = Plan::new(
+            &["unit", "doctests", "core-unit", "scripts", "random"],
+            None,
+        );
+        assert!(plan.steps.iter().all(|step| step.needs.is_empty()));
+    }
+
+    #[test]
     fn no_name_selects_the_main_suite() {
         assert_eq!(steps(&[], None), steps(&["main"], None));
         assert!(!steps(&[], None).contains(SEEDS));

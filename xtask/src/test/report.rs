@@ -182,7 +182,7 @@ impl Report {
         Verdict::ALL.map(total).join(", ")
     }
 
-    fn names(&self, verdict: Verdict) -> Vec<String> {
+    pub(super) fn names(&self, verdict: Verdict) -> Vec<String> {
         let results = self.results();
         let matching = results.verdicts.iter().filter(|(_, own)| **own == verdict);
         matching.map(|(name, _)| name.clone()).collect()

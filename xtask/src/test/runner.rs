@@ -112,7 +112,8 @@ impl Runner {
     /// nextest cannot run the examples in documentation.
     pub(super) fn run_doctests(&self, report: &Report, what: &str) {
         let step = Step::cargo(what, &["test", "--doc", "--no-fail-fast", PROFILE]);
-        report.tests(step.args(&WORKSPACE), |output| Ok(doctests(output)));
+        let step = step.args(&WORKSPACE).limit_silence();
+        report.tests(step, |output| Ok(doctests(output)));
     }
 
     fn nextest(&self, what: &str, verb: &str) -> Step {
@@ -121,8 +122,10 @@ impl Runner {
             .args(&["--binaries-metadata".into(), crate::target(BINARIES)])
     }
 
+    /// It compiles first, so only nextest's limit for each test applies.
     fn nextest_with_cargo(&self, what: &str, verb: &str) -> Step {
         self.command(what, verb)
+            .unlimited()
             .args(&WORKSPACE)
             .args(&["--tests", "--cargo-profile=fresh"])
     }

@@ -2,26 +2,31 @@
 //! the other, and everything that only computes fills the gaps at the lowest priority.
 
 use core::cell::Cell;
+use core::ops::Range;
 
 use super::builds::{AlreadyReported, Build, Builds};
+use super::needs::Missing;
 use super::plan::Plan;
 use super::report::Report;
 use super::run::Run;
 use super::steps::{Lane, SEEDS, TestStep};
 use crate::step::{both, in_background, stopped};
 
-/// Returns the command that repeats the steps that failed or did not finish, if there are any.
+/// Returns the command that repeats the steps that failed, did not finish or could not run, if there are any.
 pub(super) fn run(plan: &Plan, report: &Report) -> Option<String> {
+    let missing = Missing::after_installing(&plan.steps);
+    missing.announce();
+    let runnable = || plan.steps.iter().filter(|step| !missing.blocks(step));
     let builds = Builds::new(report);
     let build = |wanted: &[Build]| {
-        let is_needed = |build: &&Build| plan.steps.iter().any(|step| step.builds.contains(build));
+        let is_needed = |build: &&Build| runnable().any(|step| step.builds.contains(build));
         wanted
             .iter()
             .filter(is_needed)
             .for_each(|it| builds.prepare(*it));
     };
     let lane = |lane: Lane| -> Vec<String> {
-        let steps = plan.steps.iter().filter(|step| step.lane == lane);
+        let steps = runnable().filter(|step| step.lane == lane);
         let unfinished = steps.filter_map(|step| run_step(step, plan, &builds, report));
         unfinished.collect()
     };
@@ -37,7 +42,10 @@ pub(super) fn run(plan: &Plan, report: &Report) -> Option<String> {
     };
     let ((compiler, simulator), foreground) =
         both(|| in_background(background), || lane(Lane::Foreground));
-    let unfinished = [compiler, foreground, simulator].concat();
+    missing.fail(report);
+    let blocked = plan.steps.iter().filter(|step| missing.blocks(step));
+    let blocked = blocked.map(|step| arguments(step, plan.seeds.clone()));
+    let unfinished = [compiler, foreground, simulator, blocked.collect()].concat();
     (!unfinished.is_empty()).then(|| format!("cargo xtask test {}", unfinished.join(" ")))
 }
 
@@ -60,12 +68,15 @@ fn run_step(step: &TestStep, plan: &Plan, builds: &Builds, report: &Report) -> O
     {
         report.prepare(result);
     }
-    if has_passed {
-        None
-    } else if step.name == SEEDS {
-        Some(format!("--seeds {:?}", run.next_seed.get()..plan.seeds.end))
+    (!has_passed).then(|| arguments(step, run.next_seed.get()..plan.seeds.end))
+}
+
+/// The arguments that select a step.
+fn arguments(step: &TestStep, seeds: Range<u64>) -> String {
+    if step.name == SEEDS {
+        format!("--seeds {seeds:?}")
     } else {
-        Some(step.name.to_owned())
+        step.name.to_owned()
     }
 }
 
@@ -74,7 +85,10 @@ mod tests {
     use anyhow::{Result, bail};
 
     use super::*;
+    use crate::install::system::Need;
     use crate::test::checks::Check;
+    use crate::test::report::Verdict;
+    use crate::test::steps::Requirement::Programs;
 
     const fn step(name: &'static str, lane: Lane, run: fn(&Run) -> Result<()>) -> TestStep {
         TestStep {
@@ -100,14 +114,17 @@ mod tests {
         }),
     ];
 
-    fn run_steps(steps: &'static [TestStep]) -> (Option<String>, bool) {
-        let plan = Plan {
+    fn plan_of(steps: &'static [TestStep]) -> Plan {
+        Plan {
             steps: steps.iter().collect(),
             seeds: 10..90,
             is_quick: false,
-        };
+        }
+    }
+
+    fn run_steps(steps: &'static [TestStep]) -> (Option<String>, bool) {
         let report = Report::default();
-        (run(&plan, &report), report.has_failures())
+        (run(&plan_of(steps), &report), report.has_failures())
     }
 
     #[test]
@@ -115,6 +132,31 @@ mod tests {
         assert_eq!(run_steps(&STEPS[..1]), (None, false));
         let left = "cargo xtask test fails cannot-start --seeds 40..90";
         assert_eq!(run_steps(&STEPS), (Some(left.to_owned()), true));
+    }
+
+    #[test]
+    fn a_missing_program_stops_only_the_steps_that_use_it() {
+        const PRESENT: Need = Need::fake("kelp", || true);
+        const ABSENT: Need = Need::fake("urchin 3", || false);
+        static STEPS: [TestStep; 2] = [
+            TestStep {
+                needs: &[Programs(&[PRESENT, ABSENT])],
+                ..step("blocked", Lane::Foreground, |run| run.checks(&[FAILS]))
+            },
+            TestStep {
+                needs: &[Programs(&[PRESENT])],
+                ..step("runs", Lane::Foreground, |run| run.checks(&[PASSES]))
+            },
+        ];
+        let report = Report::default();
+        let left = run(&plan_of(&STEPS), &report);
+        assert_eq!(left.as_deref(), Some("cargo xtask test blocked"));
+        assert_eq!(report.names(Verdict::Passed), [PASSES.0]);
+        assert_eq!(
+            report.names(Verdict::Failed),
+            ["cannot run `blocked` without urchin 3"]
+        );
+        assert_eq!(run_steps(&STEPS[1..]), (None, false));
     }
 
     #[test]

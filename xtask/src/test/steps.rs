@@ -5,22 +5,23 @@ use core::ops::Range;
 use anyhow::Result;
 
 use self::Lane::{Compiler, Foreground, Simulator};
-use self::Requirement::{Clippy, Linux, Programs, Wasm};
+use self::Requirement::{Clippy, Linux, Programs, Rustfmt, Wasm};
 use super::builds::Build::{self, Digest, LastRelease, Npm, Page, Sample, Tests};
 use super::run::Run;
 use super::runner::{Kind, Runner};
 use super::{browser, chart, checks, filters, seeds, servers};
 use crate::install::system::{
-    BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, JAVA, JETTY, KERBEROS, KOREAN_FONT, LINTIAN, NODE, Need,
-    PROMETHEUS, SHELLCHECK, SYSTEMD, TIMEOUT,
+    BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, GIT, JAVA, JETTY, KERBEROS, KOREAN_FONT, LINTIAN, NODE,
+    Need, OPENSSL, PROMETHEUS, PYTHON, SHELLCHECK, SYSTEMD, TIMEOUT,
 };
+use crate::step::Step;
 
 /// The smallest part of a suite that can run alone.
 pub(super) struct TestStep {
     pub(super) name: &'static str,
     pub(super) about: &'static str,
     pub(super) lane: Lane,
-    /// What the system must provide. It is checked before anything is compiled.
+    /// What the system must provide. Without it, only this step is left out.
     pub(super) needs: &'static [Requirement],
     /// What is built ahead, while earlier steps run.
     pub(super) builds: &'static [Build],
@@ -36,8 +37,10 @@ pub(super) enum Lane {
     Simulator,
 }
 
+#[derive(PartialEq)]
 pub(super) enum Requirement {
     Linux,
+    Rustfmt,
     Clippy,
     /// A compiler for the page.
     Wasm,
@@ -155,7 +158,9 @@ pub(super) const SUITES: &[Suite] = &[
 /// The step that runs the commit's own seeds.
 pub(super) const SEEDS: &str = "seeds";
 
-const PAGE_TOOLS: Requirement = Programs(&[NODE, CHROMIUM, KOREAN_FONT, CURL, TIMEOUT]);
+const BROWSER: Requirement = Programs(&[NODE, CHROMIUM, KOREAN_FONT]);
+/// What tests use to reach real servers as their users do.
+const CLIENTS: Requirement = Programs(&[PYTHON, OPENSSL, CURL, TIMEOUT]);
 const OTHER_SERVICES: Requirement = Programs(&[KERBEROS, PROMETHEUS, FAKETIME, BUBBLEWRAP]);
 
 /// Within a lane, steps run in this order.
@@ -164,7 +169,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "format",
         about: "rustfmt",
         lane: Compiler,
-        needs: &[],
+        needs: &[Rustfmt],
         builds: &[],
         run: |run| run.checks(&[checks::FORMAT]),
     },
@@ -190,13 +195,13 @@ pub(super) const STEPS: &[TestStep] = &[
         lane: Compiler,
         needs: &[],
         builds: &[Tests],
-        run: |run| run.tests(Kind::Builds, filters::PROGRAMS),
+        run: |run| run.tests_with(Kind::Builds, filters::PROGRAMS, Step::unlimited),
     },
     TestStep {
         name: "lints",
         about: "clippy, Ruff, ESLint and ShellCheck",
         lane: Compiler,
-        needs: &[Clippy, Programs(&[NODE, SHELLCHECK])],
+        needs: &[Clippy, Programs(&[GIT, NODE, PYTHON, SHELLCHECK])],
         builds: &[],
         run: |run| run.checks(&checks::LINTS),
     },
@@ -284,7 +289,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: SEEDS,
         about: "random clusters with the commit's own seeds; see --seeds",
         lane: Simulator,
-        needs: &[],
+        needs: &[Programs(&[GIT])],
         builds: &[Tests],
         run: seeds::of_the_commit,
     },
@@ -308,7 +313,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "processes",
         about: "real servers, their clients and the command line",
         lane: Foreground,
-        needs: &[Wasm, PAGE_TOOLS],
+        needs: &[Wasm, CLIENTS],
         builds: &[Tests, Page],
         run: servers::processes,
     },
@@ -316,7 +321,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "browser",
         about: "the page's main stories in Chromium",
         lane: Foreground,
-        needs: &[Wasm, PAGE_TOOLS],
+        needs: &[Wasm, BROWSER],
         builds: &[Tests, Page],
         run: browser::main_stories,
     },
@@ -332,7 +337,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "more-processes",
         about: "the manual's commands and runbooks, migrations, released data, copies and repairs",
         lane: Foreground,
-        needs: &[Wasm, PAGE_TOOLS],
+        needs: &[Wasm, CLIENTS, Programs(&[NODE])],
         builds: &[Tests, Page],
         run: servers::more_processes,
     },
@@ -340,7 +345,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "more-browser",
         about: "the page's other stories",
         lane: Foreground,
-        needs: &[Linux, Wasm, PAGE_TOOLS],
+        needs: &[Linux, Wasm, BROWSER],
         builds: &[Tests, Page],
         run: browser::other_stories,
     },
@@ -348,7 +353,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "nemesis",
         about: "real clusters under load and faults",
         lane: Foreground,
-        needs: &[Linux, Programs(&[FAKETIME])],
+        needs: &[Linux, Programs(&[FAKETIME, PYTHON])],
         builds: &[Tests],
         run: servers::nemesis,
     },
@@ -356,7 +361,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "rollout",
         about: "clusters that mix this version with the last release",
         lane: Foreground,
-        needs: &[Linux],
+        needs: &[Linux, Programs(&[GIT, PYTHON])],
         builds: &[Tests, LastRelease],
         run: servers::rollout,
     },
@@ -364,7 +369,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "integrations",
         about: "Prometheus, Kerberos, ClickHouse, faulty hosts, recorded swaps, and wasm digests",
         lane: Foreground,
-        needs: &[Linux, Wasm, Programs(&[NODE, CURL]), OTHER_SERVICES],
+        needs: &[Linux, Wasm, CLIENTS, Programs(&[NODE]), OTHER_SERVICES],
         builds: &[Tests, Digest],
         run: servers::integrations,
     },
@@ -372,7 +377,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "npm",
         about: "the npm package in Node and Chromium",
         lane: Foreground,
-        needs: &[Linux, Wasm, PAGE_TOOLS],
+        needs: &[Linux, Wasm, BROWSER, Programs(&[PYTHON])],
         builds: &[Tests, Npm, Sample],
         run: browser::npm,
     },
@@ -380,7 +385,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "chart",
         about: "the Helm chart and the plain manifest",
         lane: Foreground,
-        needs: &[Linux, Programs(&[BUBBLEWRAP, CURL])],
+        needs: &[Linux, Programs(&[BUBBLEWRAP, CURL, PYTHON])],
         builds: &[Tests],
         run: |run| chart::render(&run.report, &run.builds.runner()?.server),
     },
@@ -388,7 +393,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "site",
         about: "the manual as a site",
         lane: Foreground,
-        needs: &[Linux, Wasm, PAGE_TOOLS],
+        needs: &[Linux, Wasm, BROWSER],
         builds: &[Tests, Page],
         run: browser::site,
     },
@@ -396,7 +401,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "release-processes",
         about: "CI's tests with real servers again, on a release build",
         lane: Foreground,
-        needs: &[Linux, Wasm, PAGE_TOOLS, OTHER_SERVICES],
+        needs: &[Linux, Wasm, CLIENTS, Programs(&[GIT, NODE]), OTHER_SERVICES],
         builds: &[Tests, LastRelease, Digest],
         run: servers::on_release_build,
     },
@@ -404,7 +409,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "older-releases",
         about: "mixed clusters and rollbacks with all earlier releases",
         lane: Foreground,
-        needs: &[Linux, Wasm, Programs(&[NODE])],
+        needs: &[Linux, Wasm, Programs(&[GIT, NODE, PYTHON])],
         builds: &[Tests],
         run: servers::older_releases,
     },
@@ -412,7 +417,11 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "packages",
         about: "the archive and the Debian package",
         lane: Foreground,
-        needs: &[Linux, Wasm, Programs(&[NODE, BUBBLEWRAP, LINTIAN, SYSTEMD])],
+        needs: &[
+            Linux,
+            Wasm,
+            Programs(&[NODE, PYTHON, BUBBLEWRAP, LINTIAN, SYSTEMD]),
+        ],
         builds: &[Tests],
         run: servers::packages,
     },
@@ -420,7 +429,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "release-browser",
         about: "all stories on the optimised page, and `cargo xtask play` with both builds",
         lane: Foreground,
-        needs: &[Linux, Wasm, PAGE_TOOLS],
+        needs: &[Linux, Wasm, BROWSER],
         builds: &[Page],
         run: browser::on_release_build,
     },
@@ -428,7 +437,11 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "against-zookeeper",
         about: "the same 100,000 requests to ZooKeeper 3.9.5 and to three nodes, and migrations",
         lane: Foreground,
-        needs: &[Linux, Wasm, Programs(&[NODE, JAVA, KERBEROS])],
+        needs: &[
+            Linux,
+            Wasm,
+            Programs(&[NODE, PYTHON, OPENSSL, JAVA, KERBEROS]),
+        ],
         builds: &[Tests],
         run: servers::against_zookeeper,
     },
@@ -436,7 +449,10 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "swap",
         about: "the table of swaps on real ZooKeeper, and the manual on Debian's packages",
         lane: Foreground,
-        needs: &[Linux, Programs(&[JAVA, JETTY, KERBEROS, BUBBLEWRAP])],
+        needs: &[
+            Linux,
+            Programs(&[PYTHON, OPENSSL, JAVA, JETTY, KERBEROS, BUBBLEWRAP]),
+        ],
         builds: &[Tests],
         run: servers::swap,
     },
@@ -444,7 +460,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "runtimes",
         about: "the npm package in Node 20 and 24, Deno, Bun and Chromium",
         lane: Foreground,
-        needs: &[Wasm, PAGE_TOOLS],
+        needs: &[Wasm, BROWSER, Programs(&[PYTHON])],
         builds: &[Tests, Npm, Sample],
         run: browser::runtimes,
     },
@@ -452,7 +468,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "kubernetes",
         about: "the Helm chart's rollouts, under a real control plane without containers",
         lane: Foreground,
-        needs: &[Linux, Programs(&[JAVA, BUBBLEWRAP])],
+        needs: &[Linux, Programs(&[GIT, PYTHON, OPENSSL, JAVA, BUBBLEWRAP])],
         builds: &[],
         run: |run| chart::roll_out(&run.report),
     },
