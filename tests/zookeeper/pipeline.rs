@@ -1,6 +1,7 @@
 //! Promises of ZooKeeper's protocol whose test takes a real server and handmade bytes: order in a pipeline,
 //! odd numbers, what must survive a restart. The traps are numbered in docs/design-rules.md#protocol-traps.
 
+mod budget;
 mod overload;
 
 use core::time::Duration;

@@ -2,25 +2,30 @@
 //! simulator drive the same code. It is public only for the server, and may change in any version.
 // See docs/design-rules.md#flow-control.
 
-mod allowance;
+mod account;
+mod intake;
 mod link_queue;
 mod long_requests;
 mod pause;
 mod pipelines;
 mod send_buffer;
 mod turns;
+mod unsent;
+mod waiting_line;
 mod window;
 mod write_line;
 
 use alloc::vec::Vec;
 
-pub use self::allowance::{Allowance, Subject, Unsent};
+pub use self::account::{AccountId, Accounts, Action, Eviction, STALL_LIMIT, Totals};
+pub use self::intake::Input;
 pub use self::link_queue::{LinkQueue, is_bulk};
 pub use self::long_requests::LongRequests;
 pub use self::pause::{Liveness, Paused};
 pub use self::pipelines::Pipelines;
 pub use self::send_buffer::SendBuffer;
 pub use self::turns::Turns;
+pub use self::unsent::Output;
 pub(crate) use self::window::read_bytes;
 pub use self::window::{NAME_BYTES, Window, reply_bytes};
 pub use self::write_line::{Room, Turn, WriteLine};
@@ -48,8 +53,11 @@ pub struct Limits {
     pub backlog: usize,
     /// Output that a client has not taken, from which its connection is closed.
     pub unsent: usize,
-    /// Output that all clients together have not taken, if a memory budget limits it.
+    /// What all clients together may hold of replies, of events and of requests, if a memory budget
+    /// limits it.
     pub allowance: Option<usize>,
+    /// The bytes that the slowest link carries in 200 ms. One that carries less is not full.
+    pub least_link: usize,
     /// Output that a client has taken, and that may stay in its buffer.
     pub stale: usize,
     /// What a socket is sure to buffer in each direction.
@@ -76,6 +84,7 @@ impl Limits {
             backlog: append.min(unsent / 4).max(1),
             unsent,
             allowance: None,
+            least_link: append / 20,
             stale: append / 16,
             socket: append / 16,
             control_queue: append,

@@ -41,6 +41,12 @@ pub const fn held_events(view: View<'_>) -> &BTreeMap<ConnId, usize> {
     view.held_events()
 }
 
+/// Whether a connection has a session, and has proved an identity if the settings demand one.
+#[must_use]
+pub fn is_admitted(view: View<'_>, conn: ConnId) -> bool {
+    view.is_admitted(conn)
+}
+
 /// The size of the tree that counts against the memory budget.
 #[must_use]
 pub fn counted_bytes(view: View<'_>) -> u64 {

@@ -6,6 +6,7 @@ pub mod http;
 mod largest_subtrees;
 pub(crate) mod memory;
 pub(crate) mod refusal_cause;
+mod transfer;
 pub(crate) mod warnings;
 pub mod websocket;
 pub mod zookeeper;

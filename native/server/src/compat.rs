@@ -4,6 +4,7 @@
 #![allow(deprecated)]
 
 mod peers;
+mod websocket;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -24,6 +25,7 @@ use crate::peer::Peers;
 use crate::security::Security;
 use crate::settings::Settings;
 
+pub use self::websocket::serve_websocket;
 #[doc(hidden)]
 pub use crate::driver::PeerProbe as Scout;
 

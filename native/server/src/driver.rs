@@ -3,6 +3,7 @@
 //! go to the disk thread, messages to the links, replies to the connections. The driver knows no
 //! bytes, no sockets and no members.
 
+mod account;
 pub(crate) mod backup;
 pub(crate) mod budget;
 mod builder;
@@ -47,7 +48,7 @@ pub use crate::os::clock::Clock;
 #[allow(deprecated)]
 pub use crate::compat::{Hub, Network, Scout, Signals};
 
-pub(crate) use self::flow::OVER_ALLOWANCE;
+pub(crate) use self::account::{Account, describe_eviction};
 pub(crate) use self::handle::Reading;
 pub(crate) use self::pause::PauseTimer;
 pub(crate) use self::traits::{Encoder, ListingEncoder};
@@ -184,7 +185,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             self.carry_out()?;
             self.handle.resume_writes(now);
             self.handle.resume_backlogs();
-            self.handle.enforce_allowance(now);
+            self.handle.enforce_accounts(now);
             self.time_commits();
             self.log_role();
             self.configure_network();
@@ -199,7 +200,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
         let now = self.clock.now();
         let mut deadline = self.handle.0.node.borrow().deadline();
-        deadline = deadline.min(self.handle.0.allowance.borrow().deadline());
+        deadline = deadline.min(self.handle.0.ledger.borrow().accounts.deadline());
         if !queues.touched.is_empty() {
             deadline = deadline.min(now + TOUCH_EVERY);
         }

@@ -105,6 +105,7 @@ const UNDER_LOAD: Hunts<Workload> = &[
     (Flaw::NoTurns, Workload::Herd, Property::MemoryWithinLimits),
     (Flaw::SentBytesKept, Workload::Watchers, Property::MemoryWithinLimits),
     (Flaw::WaitingClientExpires, Workload::Pipelines, Property::LoadHarmsNoOne),
+    (Flaw::ClosesReadersOnFullLink, Workload::SlowLink, Property::LoadHarmsNoOne),
 ];
 
 #[rustfmt::skip] // One line a bug.

@@ -294,6 +294,8 @@ bugs! {
     ThrottlingEndsRecipe = "throttling-ends-recipe",
     /// A worker deletes whatever has the name of its entry by now.
     VerdictByName = "verdict-by-name",
+    /// While reads wait for memory, readers are closed although their link is full.
+    ClosesReadersOnFullLink = "closes-readers-on-full-link",
 }
 
 impl Flaw {

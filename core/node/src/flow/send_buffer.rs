@@ -44,7 +44,12 @@ impl SendBuffer {
         (self.is_blocked, self.is_backlog) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
         if is_worth_it && !limits.has(Flaw::SentBytesKept) {
-            self.bytes.drain(..self.taken);
+            if self.bytes.capacity() > 4 * limits.stale {
+                // The account counts only what is unsent, so the rest must really be freed.
+                self.bytes = self.unsent().to_vec();
+            } else {
+                self.bytes.drain(..self.taken);
+            }
             self.taken = 0;
         }
     }

@@ -1,13 +1,11 @@
 //! Work that many clients ask for at once, in portions, so that the node can take a step after each.
 
 use alloc::collections::{BTreeSet, VecDeque};
-use core::mem;
 
 /// What is left of the present portion, and who waits for the next. Each waiter has a key `K`, and is woken through a `T`.
 pub struct Turns<K, T> {
     portion: usize,
     left: usize,
-    is_held: bool,
     waiting: VecDeque<(K, usize, T)>,
     /// A waiter that asks again keeps its one place in line.
     in_line: BTreeSet<K>,
@@ -20,7 +18,6 @@ impl<K: Ord + Copy, T> Turns<K, T> {
         Self {
             portion,
             left: portion,
-            is_held: false,
             waiting: VecDeque::new(),
             in_line: BTreeSet::new(),
         }
@@ -28,7 +25,7 @@ impl<K: Ord + Copy, T> Turns<K, T> {
 
     /// Whether work of this weight may be done now. If not, the asker joins the line.
     pub fn take(&mut self, weight: usize, key: K, waker: impl FnOnce() -> T) -> bool {
-        let left = if self.is_held { 0 } else { self.left };
+        let left = self.left;
         if left == 0 && self.in_line.insert(key) {
             self.waiting.push_back((key, weight, waker()));
         }
@@ -36,16 +33,8 @@ impl<K: Ord + Copy, T> Turns<K, T> {
         0 < left
     }
 
-    /// Stops all turns, or lets them resume with the next portion. Returns whether that is new.
-    pub const fn hold(&mut self, is_held: bool) -> bool {
-        mem::replace(&mut self.is_held, is_held) != is_held
-    }
-
     /// Begins a new portion, and wakes as many waiters as it has room for. Returns whether there were any.
     pub fn renew(&mut self, mut wake: impl FnMut(T)) -> bool {
-        if self.is_held {
-            return false;
-        }
         self.left = self.portion;
         let (has_waiters, mut woken) = (!self.waiting.is_empty(), 0);
         while woken < self.portion

@@ -4,8 +4,8 @@
 use alloc::collections::VecDeque;
 use alloc::rc::Rc;
 
-use super::Limits;
 use super::pipelines::{Pipeline, Pipelines};
+use super::{Limits, Output};
 use crate::request::{Read, ReadKind, Request};
 use crate::service::tree::Tree;
 
@@ -13,6 +13,8 @@ use crate::service::tree::Tree;
 const UNANSWERED: u64 = 1_000;
 /// What one name in a list costs, as the bytes of data that take as long to send.
 pub const NAME_BYTES: usize = 64;
+/// How many names show the usual length of those in a list.
+const SAMPLED_NAMES: usize = 8;
 
 /// The requests of one connection, and their replies.
 pub struct Window {
@@ -20,9 +22,13 @@ pub struct Window {
     pipeline: Pipeline,
     asked: u64,
     answered: u64,
-    /// The number and the bytes of each large request without a reply.
-    large: VecDeque<(u64, usize)>,
-    bytes: usize,
+    /// For each large request without a reply: its number, its length, and that of its reply.
+    large: VecDeque<(u64, usize, usize)>,
+    /// The sums of those lengths.
+    requests: usize,
+    expected: usize,
+    /// The unsent bytes of replies, as if they were sent before all events.
+    replies: usize,
     /// The number of the last long request, and the greatest length among those without a reply.
     longest: (u64, usize),
     /// The length of the longest reply that the client may not have taken.
@@ -39,7 +45,9 @@ impl Window {
             asked: 0,
             answered: 0,
             large: VecDeque::new(),
-            bytes: 0,
+            requests: 0,
+            expected: 0,
+            replies: 0,
             longest: (0, 0),
             longest_reply: 0,
         }
@@ -54,18 +62,29 @@ impl Window {
     /// Counts a request of this length, whose reply is expected to have `reply_bytes`.
     pub fn ask(&mut self, length: usize, reply_bytes: Option<usize>) {
         self.asked += 1;
-        let written = match self.answered < self.longest.0 {
-            true => self.longest.1,
-            false => 0,
-        };
-        if self.limits.large <= length {
-            self.longest = (self.asked, written.max(length));
+        let expected = self.expects(reply_bytes);
+        if length >= self.limits.large {
+            self.longest = (self.asked, self.longest_write().max(length));
         }
-        // A read may return what an earlier request is about to write.
-        let bytes = length + reply_bytes.map_or(0, |bytes| bytes.max(written));
-        if self.limits.large <= bytes {
-            self.large.push_back((self.asked, bytes));
-            self.bytes += bytes;
+        if length + expected >= self.limits.large {
+            self.large.push_back((self.asked, length, expected));
+            self.requests += length;
+            self.expected += expected;
+        }
+    }
+
+    /// The bytes to expect for a reply that would have `reply_bytes` now. A read may return what an
+    /// earlier request is about to write.
+    #[must_use]
+    pub fn expects(&self, reply_bytes: Option<usize>) -> usize {
+        reply_bytes.map_or(0, |bytes| bytes.max(self.longest_write()))
+    }
+
+    const fn longest_write(&self) -> usize {
+        if self.answered < self.longest.0 {
+            self.longest.1
+        } else {
+            0
         }
     }
 
@@ -73,8 +92,27 @@ impl Window {
     pub fn answer(&mut self, length: usize) {
         self.longest_reply = self.longest_reply.max(length);
         self.answered = self.asked.min(self.answered + 1);
-        if let Some((_, bytes)) = self.large.pop_front_if(|(at, _)| *at <= self.answered) {
-            self.bytes -= bytes;
+        self.replies += length;
+        if let Some((_, length, expected)) = self.large.pop_front_if(|it| it.0 <= self.answered) {
+            self.requests -= length;
+            self.expected -= expected;
+        }
+    }
+
+    /// The socket has taken this much of the output.
+    pub const fn took(&mut self, length: usize) {
+        self.replies = self.replies.saturating_sub(length);
+    }
+
+    /// What the connection holds and expects, if this much is unsent.
+    #[must_use]
+    pub fn output(&self, unsent: usize) -> Output {
+        let replies = self.replies.min(unsent);
+        Output {
+            replies,
+            events: unsent - replies,
+            expected: self.expected,
+            ..Output::default()
         }
     }
 
@@ -105,7 +143,7 @@ impl Window {
     #[must_use]
     pub const fn is_full(&self, unsent: usize) -> bool {
         UNANSWERED <= self.unanswered()
-            || self.limits.unanswered <= self.bytes
+            || self.requests + self.expected >= self.limits.unanswered
             || self.limits.backlog <= unsent
     }
 
@@ -116,16 +154,10 @@ impl Window {
         self.pipeline.admits(self.unanswered()) && !self.is_full(unsent)
     }
 
-    /// Whether a read with a reply of this size could leave more output than the socket takes.
+    /// The bytes of the large replies that are still to be built.
     #[must_use]
-    pub const fn may_back_up(&self, reply_bytes: usize, unsent: usize) -> bool {
-        reply_bytes > 0 && reply_bytes + self.bytes + unsent >= self.limits.socket
-    }
-
-    /// The length of the longest reply that the client may not have taken.
-    #[must_use]
-    pub const fn longest_reply(&self) -> usize {
-        self.longest_reply
+    pub const fn expected(&self) -> usize {
+        self.expected
     }
 
     /// Whether the client is so far behind that it loses its connection. One reply does not count, so that every znode can
@@ -143,8 +175,9 @@ pub fn reply_bytes(request: &Request, tree: &Tree, limits: &Limits) -> Option<us
         Request::Read(read) | Request::Latest(read) => read_bytes(read, tree),
         Request::MultiRead(reads) => reads.iter().map(|read| read_bytes(read, tree)).sum(),
         Request::List(list) => {
-            let each = if list.data { limits.large } else { NAME_BYTES };
             let listed = children(&list.path, tree).min(list.limit as usize);
+            let name = name_bytes(&list.path, listed, tree);
+            let each = if list.data { limits.large + name } else { name };
             each.saturating_mul(listed).min(limits.step)
         }
         _ => return None,
@@ -158,10 +191,24 @@ pub(crate) fn read_bytes(read: &Read, tree: &Tree) -> usize {
             let data = tree.get(&read.path).and_then(|znode| znode.data());
             data.map_or(0, <[u8]>::len)
         }
-        ReadKind::Children => NAME_BYTES * children(&read.path, tree),
+        ReadKind::Children => {
+            let count = children(&read.path, tree);
+            count.saturating_mul(name_bytes(&read.path, count, tree))
+        }
         ReadKind::Ephemerals => NAME_BYTES * tree.ephemeral_count() as usize,
         ReadKind::Exists | ReadKind::Acl | ReadKind::Descendants => 0,
     }
+}
+
+/// About what each of `count` names below `path` costs. Siblings usually have similar lengths.
+fn name_bytes(path: &str, count: usize, tree: &Tree) -> usize {
+    // Short lists are the most frequent, and hardly ever large.
+    if count < 2 * SAMPLED_NAMES {
+        return NAME_BYTES;
+    }
+    let sample = tree.named_children(path, "").take(SAMPLED_NAMES);
+    let bytes: usize = sample.map(|(name, _)| name.len()).sum();
+    NAME_BYTES.max(bytes / SAMPLED_NAMES)
 }
 
 fn children(path: &str, tree: &Tree) -> usize {

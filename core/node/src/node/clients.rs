@@ -43,6 +43,7 @@ use super::outage::Outage;
 use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::{Span, Time};
+use crate::config::NodeConfig;
 use crate::node::cause::CloseCause;
 use crate::request::{Acl, Error, Identity, NodeRequest, Request, WatchCursor};
 use crate::service::acl;
@@ -130,6 +131,11 @@ impl Clients {
             .attachment()
             .map_or(SessionId(0), |(session, _)| session);
         Some((session, client.ids.all()))
+    }
+
+    pub(super) fn is_admitted(&self, conn: ConnId, config: &NodeConfig) -> bool {
+        let client = self.conns.get(&conn);
+        client.is_some_and(|it| it.state.session().is_some() && it.ids.suffice(config))
     }
 
     pub(super) fn set_room(&mut self, is_left: bool) {

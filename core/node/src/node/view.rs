@@ -349,6 +349,10 @@ impl<'a> View<'a> {
     }
 
     /// The bytes of the events among them, by connection.
+    pub(crate) fn is_admitted(self, conn: ConnId) -> bool {
+        self.node.clients.is_admitted(conn, self.settings())
+    }
+
     pub(crate) const fn held_events(self) -> &'a BTreeMap<ConnId, usize> {
         self.node.clients.held_events()
     }

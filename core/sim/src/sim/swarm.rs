@@ -288,7 +288,10 @@ const fn needs_refusals(flaw: Flaw) -> bool {
 /// Whether a flaw shows only when a cluster is overloaded.
 fn needs_load(flaw: Flaw) -> bool {
     (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw)
-        || flaw == Flaw::WaitingClientExpires
+        || matches!(
+            flaw,
+            Flaw::WaitingClientExpires | Flaw::ClosesReadersOnFullLink
+        )
 }
 
 /// Gives some members a version that supports only this level, unless the members change in this

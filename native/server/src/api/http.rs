@@ -1,6 +1,7 @@
 //! The HTTP port: health, metrics, status, the page, and WebSockets for members (`/peer`) and clients
 //! (`/ws`).
 
+mod client_upgrade;
 mod commands;
 pub(crate) mod config_acl;
 mod guard;
@@ -18,8 +19,7 @@ use core::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::{Path, RawQuery, Request, State, WebSocketUpgrade};
+use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
@@ -34,9 +34,7 @@ use tokio_tungstenite::tungstenite::protocol::Role as Side;
 
 use self::v1::{cluster, leader, members, status};
 use super::cluster_report::{Survey, answer_members};
-use super::websocket;
 use super::zookeeper::Monitor;
-use crate::net::accept::turned_away;
 use crate::net::transport::Gate;
 use crate::peer::{self, Channel, NONCE};
 use crate::storage::identity::RandomId;
@@ -51,7 +49,7 @@ use self::port::{Arrival, SILENCE_LIMIT};
 #[doc(hidden)]
 pub use self::refusal::Refusal;
 pub use self::site::Site;
-use self::site::{SiteHandle, running};
+use self::site::SiteHandle;
 #[doc(hidden)]
 pub use self::v1::no_route;
 
@@ -100,7 +98,7 @@ pub(crate) async fn serve_behind(
             post(members::set_by_query).delete(members::remove_by_query),
         )
         .route("/peer", get(member))
-        .route("/ws", get(client))
+        .route("/ws", get(client_upgrade::accept))
         .merge(commands.clone())
         // The page asks for this file to learn whether a server gives it. In a folder of files it has another text.
         .route("/place.txt", get(async || "server\n"))
@@ -209,57 +207,4 @@ async fn member(
         (HeaderName::from_static(NONCE), nonce),
     ];
     (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
-}
-
-/// Accepts the connection of a client.
-async fn client(
-    State(site): State<SiteHandle>,
-    Extension(arrival): Extension<Arrival>,
-    RawQuery(query): RawQuery,
-    upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Response {
-    let Ok(upgrade) = upgrade else {
-        let why = "/ws is a WebSocket for clients, such as ws://127.0.0.1:8080/ws; GET /api/v1 describes the HTTP API\n";
-        let wanted = [(header::UPGRADE, "websocket")];
-        return (StatusCode::UPGRADE_REQUIRED, wanted, why).into_response();
-    };
-    let address = arrival.address.to_string();
-    if !arrival.may_stay {
-        turned_away(&address);
-        let why =
-            "this server has no file descriptors left for another client: raise LimitNOFILE\n";
-        return (StatusCode::SERVICE_UNAVAILABLE, why).into_response();
-    }
-    let ids = site.security.identities(arrival.proof.subject.as_deref());
-    let known = (ids, Arc::clone(&site.security));
-    let takes_token = site.security.admin_listen.is_none() || arrival.is_for_administrators;
-    let options = websocket::Options::new(&query.unwrap_or_default(), takes_token);
-    let site_again = site.clone();
-    let ticket = arrival.guest.ticket();
-    let checked = site.get(move |site| {
-        running(site)?;
-        Ok(websocket::message_limit(site.request_bytes))
-    });
-    match checked.await.flatten() {
-        Err(refusal) => (refusal.code, format!("{}\n", refusal.message)).into_response(),
-        Ok(limit) => upgrade
-            .read_buffer_size(websocket::READ_BYTES)
-            .max_message_size(limit)
-            .max_frame_size(limit)
-            .on_upgrade(async move |socket| {
-                let serve = move |site: &Rc<Site>| {
-                    drop(ticket);
-                    if let Some(hub) = site.hub.get() {
-                        spawn_local(websocket::serve_known(
-                            (socket, Some(arrival.socket)),
-                            hub.clone(),
-                            address,
-                            known,
-                            options,
-                        ));
-                    }
-                };
-                site_again.run(serve).await;
-            }),
-    }
 }

@@ -1,11 +1,49 @@
 //! How much of the memory budget is used, for the status, the metrics and the log.
 
+use core::sync::atomic::{AtomicU64, Ordering};
+
 use indicatif::HumanBytes;
 use otterkeeper_api::status::{Memory, Warning};
 use otterkeeper_node::internal::{client_bytes, counted_bytes, verdicts};
 use otterkeeper_node::node::View;
 
 use crate::driver::budget::Budget;
+
+static CONNECTIONS: AtomicU64 = AtomicU64::new(0);
+static CONNECTION_BYTES: AtomicU64 = AtomicU64::new(0);
+
+#[derive(Clone, Copy)]
+pub(super) enum ClientProtocol {
+    ZooKeeper,
+    WebSocket,
+}
+
+/// Counts a client connection towards the warning until it is dropped.
+pub(super) struct OpenConnection {
+    bytes: u64,
+}
+
+impl OpenConnection {
+    pub(super) fn new(protocol: ClientProtocol, is_encrypted: bool) -> Self {
+        // The idle costs in docs/deploy.md, less the session, which every member counts.
+        let bytes = match (protocol, is_encrypted) {
+            (ClientProtocol::ZooKeeper, false) => 4_000,
+            (ClientProtocol::ZooKeeper, true) => 12_100,
+            (ClientProtocol::WebSocket, false) => 4_000,
+            (ClientProtocol::WebSocket, true) => 12_100,
+        };
+        CONNECTIONS.fetch_add(1, Ordering::Relaxed);
+        CONNECTION_BYTES.fetch_add(bytes, Ordering::Relaxed);
+        Self { bytes }
+    }
+}
+
+impl Drop for OpenConnection {
+    fn drop(&mut self) {
+        CONNECTIONS.fetch_sub(1, Ordering::Relaxed);
+        CONNECTION_BYTES.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
 
 pub(crate) fn usage(budget: Budget, view: View<'_>) -> Memory {
     let enforced = verdicts(view).tree_limit.map(|limit| limit.bytes);
@@ -41,9 +79,10 @@ pub(crate) fn warning(budget: Budget, view: View<'_>) -> Option<Warning> {
     Some(Warning::new(kind, message))
 }
 
-/// Watches are on this member only, so its own budget counts.
+/// Watches and connections are on this member only, so its own budget counts.
 fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
-    let (tree, clients) = (counted_bytes(view), client_bytes(view));
+    let tree = counted_bytes(view);
+    let clients = client_bytes(view) + CONNECTION_BYTES.load(Ordering::Relaxed);
     let together = Memory {
         tree_bytes: tree + clients,
         tree_limit_bytes: budget.share(),
@@ -51,9 +90,10 @@ fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
     };
     together.is_nearly_full().then_some(())?;
     let message = format!(
-        "{} watches and {} sessions use about {}, and the tree uses {}, of the {} that the memory \
-         budget allows; nothing is refused for that: look for a leak with `otterkeeper cluster \
-         sessions`, or give this member more memory and raise --memory-bytes",
+        "{} connections, {} watches and {} sessions use about {}, and the tree uses {}, of the {} \
+         that the memory budget allows; nothing is refused for that: look for a leak with \
+         `otterkeeper cluster sessions`, or give this member more memory and raise --memory-bytes",
+        CONNECTIONS.load(Ordering::Relaxed),
         view.watches().len(),
         view.machine().session_count(),
         HumanBytes(clients),

@@ -196,8 +196,8 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
                 });
             }
             let ids = gate.security().identities(proof.subject.as_deref());
-            drop(ticket);
-            conn::run(server, Arc::clone(gate.security()), stream, address, ids).await;
+            let security = Arc::clone(gate.security());
+            conn::run(server, security, (stream, ticket), address, ids).await;
         });
     }
 }

@@ -1,13 +1,11 @@
 //! Methods of [`NodeHandle`] that tell connections when to wait, and wake them afterwards.
 // See docs/design-rules.md#flow-control.
 
-use core::task::Waker;
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::base::time::Time;
-use otterkeeper_node::flow::{self, Limits, Room, Subject, Turn, Unsent, Window};
-use otterkeeper_node::internal::held_events;
+use otterkeeper_node::flow::{self, Limits, Room, Turn, Window};
 use otterkeeper_node::node::NodeInput;
 use otterkeeper_node::request::Request;
 
@@ -18,10 +16,6 @@ use crate::net::throttle::Turns;
 
 /// More bytes than a command usually has beside the request of a client.
 const BESIDE_REQUEST: usize = 256;
-
-/// Why a connection was closed after [`NodeHandle::report_unsent`].
-pub(crate) const OVER_ALLOWANCE: &str =
-    "it was furthest behind when unsent output exceeded its share of --memory-bytes";
 
 impl NodeHandle {
     /// The limits of this server's windows and queues.
@@ -50,48 +44,6 @@ impl NodeHandle {
     /// The turns that connections take for large pieces of work, weighed in bytes.
     pub(crate) fn turns(&self) -> &Rc<Turns> {
         &self.0.turns
-    }
-
-    /// Whether a connection with this window and this much unsent output may ask for a reply of
-    /// `bytes` now. If not, `waker` is woken when it is worth asking again.
-    #[inline]
-    pub(crate) fn takes_read(
-        &self,
-        (conn, window, unsent): (ConnId, &Window, usize),
-        bytes: usize,
-        subject: impl FnOnce() -> Subject,
-        waker: &Waker,
-    ) -> bool {
-        let limits = window.limits();
-        if window.may_back_up(bytes, unsent)
-            && self.0.allowance.borrow_mut().holds_back(conn, subject())
-        {
-            self.0.held_reads.hold(true);
-            return self.0.held_reads.take(bytes.max(limits.socket), waker);
-        }
-        bytes < limits.large || self.0.turns.take(bytes, waker)
-    }
-
-    /// Reports a connection's output. Returns false if it must close at once, and drop that output.
-    pub(crate) fn report_unsent(&self, conn: ConnId, unsent: Unsent) -> bool {
-        let mut allowance = self.0.allowance.borrow_mut();
-        let was_exceeded = allowance.is_exceeded();
-        let may_stay = allowance.report(conn, unsent, || self.now());
-        if was_exceeded || allowance.is_exceeded() {
-            self.0.disk.bell.notify_one();
-        }
-        may_stay
-    }
-
-    pub(super) fn enforce_allowance(&self, now: Time) {
-        let mut allowance = self.0.allowance.borrow_mut();
-        let wake = |conn| {
-            if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
-                client.sink.resume();
-            }
-        };
-        self.with_view(|view| allowance.enforce(held_events(view), now, wake));
-        self.0.held_reads.hold(allowance.is_exceeded());
     }
 
     /// The window of a new connection.

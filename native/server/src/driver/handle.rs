@@ -10,7 +10,9 @@ use std::time::Instant;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::flow::{Allowance, Limits, LongRequests, Pipelines, Turn, WriteLine};
+use otterkeeper_node::flow::{
+    AccountId, Accounts, Limits, LongRequests, Pipelines, Turn, WriteLine,
+};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
@@ -21,6 +23,7 @@ use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 
+use super::account::Ledger;
 use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
@@ -92,9 +95,7 @@ pub(super) struct Shared {
     pub(super) long_requests: RefCell<LongRequests>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
-    pub(super) allowance: RefCell<Allowance>,
-    /// The reads that wait because the allowance is exceeded.
-    pub(super) held_reads: Rc<Turns>,
+    pub(super) ledger: RefCell<Ledger>,
     pub(super) pipelines: Rc<Pipelines>,
     pub(super) changes: RefCell<RoleChanges>,
     /// How many connections to clients are not over yet.
@@ -130,6 +131,8 @@ pub(super) struct Queues {
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
     _place: Place,
+    /// The account that its held events are charged to.
+    pub(super) account: Option<AccountId>,
     pub(super) turn: Turn,
     /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been stepped, the node does
     /// not know of all earlier requests, so nothing may be read beside a step.
@@ -238,8 +241,7 @@ impl NodeHandle {
             addresses: Addresses::default(),
             flow: Cell::new(flow),
             turns: Turns::new(flow.step),
-            allowance: RefCell::new(Allowance::new(&flow)),
-            held_reads: Turns::new(flow.step),
+            ledger: RefCell::new(Ledger::new(&flow)),
             pipelines: Rc::default(),
             changes: RefCell::default(),
             served: Cell::new(0),
@@ -274,6 +276,7 @@ impl NodeHandle {
         let mut client = Client {
             sink,
             _place: self.0.addresses.take_place(&address),
+            account: None,
             turn: Turn::Outside,
             last_input: 0,
             touched: false,
@@ -298,7 +301,7 @@ impl NodeHandle {
         let flow = self.with_view(|view| Limits::new(view.settings(), limits.unsent_bytes));
         let flow = flow.within(share);
         self.0.flow.set(flow);
-        self.0.allowance.replace(Allowance::new(&flow));
+        self.0.ledger.borrow_mut().accounts = Accounts::new(&flow);
     }
 
     /// Whether the address in `IP:PORT` has as many connections as it may have.
@@ -467,7 +470,6 @@ impl NodeHandle {
 
     /// Forgets a connection.
     pub(super) fn take_out(&self, conn: ConnId) -> Option<Client> {
-        self.0.allowance.borrow_mut().forget(conn);
         let client = self.0.clients.borrow_mut().remove(&conn)?;
         let gone = NodeInput::ClientGone { conn };
         self.0.queues.borrow_mut().clients.push(gone);

@@ -84,6 +84,17 @@ impl Socket {
         rustix::io::ioctl_fionread(self.borrow()).unwrap_or(0)
     }
 
+    /// The bytes that were written and that the other end has not acknowledged; Linux only.
+    pub(crate) fn unacknowledged(self) -> Option<usize> {
+        if !cfg!(target_os = "linux") {
+            return None;
+        }
+        let mut bytes: libc::c_int = 0;
+        // SAFETY: the socket is open, and this request writes one integer.
+        let status = unsafe { libc::ioctl(self.0, libc::TIOCOUTQ, &raw mut bytes) };
+        usize::try_from(bytes).ok().filter(|_| status == 0)
+    }
+
     fn borrow(&self) -> BorrowedFd<'_> {
         // SAFETY: the socket stays open while this value is used. It cannot be borrowed from its owner, because hyper and
         // the WebSocket library hide the stream.

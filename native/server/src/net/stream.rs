@@ -48,6 +48,12 @@ pub(crate) enum Stream {
     Encrypted(Box<dyn Encrypted>),
 }
 
+impl Stream {
+    pub(crate) const fn is_encrypted(&self) -> bool {
+        matches!(self, Self::Encrypted(_))
+    }
+}
+
 impl AsRawFd for Stream {
     fn as_raw_fd(&self) -> RawFd {
         match self {

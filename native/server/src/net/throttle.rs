@@ -32,13 +32,6 @@ impl Turns {
         self.line.borrow_mut().take(weight, task, || waker.clone())
     }
 
-    /// Stops all turns, or lets them resume.
-    pub(crate) fn hold(self: &Rc<Self>, is_held: bool) {
-        if self.line.borrow_mut().hold(is_held) {
-            self.keep_renewing();
-        }
-    }
-
     fn keep_renewing(self: &Rc<Self>) {
         if !self.is_renewing.replace(true) {
             spawn_local(Rc::clone(self).renew());

@@ -95,7 +95,7 @@ pub(super) fn run(
 /// The share of a memory budget, scaled. It is often the smallest that the workload fits into.
 fn draw_share(workload: Workload, rng: &mut Rng) -> Option<u64> {
     let has_budget = rng.chance(match workload {
-        Workload::StalledReaders => 1_000,
+        Workload::StalledReaders | Workload::StalledWriters => 1_000,
         // Only without a budget can enough writes be pending to saturate a link.
         Workload::LargeWrites => 500,
         _ => 850,
@@ -222,6 +222,9 @@ impl Load {
     fn tick(&mut self) {
         self.sim.run_until(self.sim.now() + TICK, u64::MAX);
         let now = self.sim.now();
+        for host in &self.hosts {
+            host.port.share_link(now, &mut self.clients);
+        }
         for place in 0..self.clients.len() {
             if let Err(text) = self.clients[place].tick(now) {
                 self.harm(format!("client {place} {text}"));
@@ -344,6 +347,11 @@ impl Load {
                 "the output of all clients",
                 host.port.unsent() as u64,
                 self.share.unwrap_or(u64::MAX),
+            ),
+            (
+                "the unfinished requests of all clients",
+                host.port.unfinished() as u64,
+                self.share.map_or(u64::MAX, |share| share / 2),
             ),
         ];
         if let Some((what, bytes, limit)) = held.into_iter().find(|(_, it, limit)| limit < it) {

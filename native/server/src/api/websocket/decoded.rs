@@ -1,11 +1,11 @@
 //! What a client's text or binary frame says.
 
-use axum::extract::ws::Message;
 use otterkeeper_node::request::Request;
 use otterkeeper_node::wire::client::{ClientFrame, decode_client};
 use otterkeeper_node::wire::json::{self, JsonError};
 
 use super::PONG;
+use super::frames::Message;
 
 pub(super) enum Decoded {
     /// A request with its ID, its length, and the changes that a resumed watch skips.

@@ -2,8 +2,9 @@
 
 use core::time::Duration;
 
-use axum::extract::ws::Message;
-use bytes::Bytes;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::OpCode;
+
+use super::frames::{PING, TEXT};
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Options {
@@ -30,12 +31,12 @@ impl Options {
         }
     }
 
-    /// The message that asks the client for a sign of life.
-    pub(super) fn prompt(self) -> Message {
+    /// The frame that asks the client for a sign of life.
+    pub(super) fn prompt(self) -> (OpCode, &'static [u8]) {
         if self.heartbeat {
-            Message::Text(r#"{"heartbeat":true}"#.into())
+            (TEXT, br#"{"heartbeat":true}"#)
         } else {
-            Message::Ping(Bytes::new())
+            (PING, &[])
         }
     }
 

@@ -1,19 +1,20 @@
 //! The half of a connection that the node talks to: it turns replies and events into frames, and counts what is open.
 
 use core::cell::RefCell;
+use core::task::Waker;
 use std::rc::Rc;
 
-use axum::extract::ws::Message;
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::flow::Window;
+use otterkeeper_node::flow::{SendBuffer, Window};
 use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchCursor, WatchEvent};
 use otterkeeper_node::wire::client::{ServerFrame, encode_server};
 use otterkeeper_node::wire::json;
-use tokio::sync::Notify;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::OpCode;
 
 use super::PONG;
+use super::frames::{self, BINARY, TEXT};
 use crate::api::refusal_cause;
 use crate::driver::{ClientSink, Encoder, NodeHandle};
 
@@ -27,14 +28,10 @@ pub(super) enum Encoding {
 /// Frames that wait to be sent.
 pub(super) struct Outbox {
     pub(super) encoding: Encoding,
-    pub(super) frames: Vec<Message>,
-    pub(super) bytes: usize,
+    pub(super) buffer: SendBuffer,
     pub(super) window: Window,
-    /// Whether frames have had to wait, for the socket or for the thread that built them, so that
-    /// the lease is checked again.
-    pub(super) is_backlog: bool,
-    /// Whether the connection's task is waiting for input.
-    pub(super) is_reading: bool,
+    /// Set while the connection's task sleeps.
+    pub(super) asleep: Option<Waker>,
     /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
     pub(super) connecting: bool,
     /// Timeout of the session in milliseconds, once it is open.
@@ -54,11 +51,9 @@ impl Outbox {
         Self {
             too_long: String::new(),
             encoding: Encoding::Json,
-            frames: Vec::new(),
-            bytes: 0,
+            buffer: SendBuffer::default(),
             window,
-            is_backlog: false,
-            is_reading: false,
+            asleep: None,
             connecting: false,
             session_ms: None,
             zxid: Index(0),
@@ -73,34 +68,27 @@ impl Outbox {
         json: impl FnOnce() -> String,
         binary: impl FnOnce() -> ServerFrame,
     ) -> usize {
-        self.push(match self.encoding {
-            Encoding::Json => Message::Text(json().into()),
-            Encoding::Binary => Message::Binary(encode_server(&binary())),
-        })
+        match self.encoding {
+            Encoding::Json => self.push(TEXT, json().as_bytes()),
+            Encoding::Binary => self.push(BINARY, &encode_server(&binary())),
+        }
     }
 
-    /// Queues a message, and returns its length.
-    pub(super) fn push(&mut self, message: Message) -> usize {
-        let length = length_of(&message);
-        self.bytes += length;
-        self.frames.push(message);
-        length
+    /// Queues a frame with this payload, and returns its length.
+    pub(super) fn push(&mut self, opcode: OpCode, payload: &[u8]) -> usize {
+        frames::push(&mut self.buffer.bytes, opcode, payload)
     }
-}
 
-/// The bytes of a request, reply or event.
-pub(super) fn length_of(message: &Message) -> usize {
-    match message {
-        Message::Text(text) => text.len(),
-        Message::Binary(bytes) => bytes.len(),
-        _ => 0,
+    fn wake(&mut self) {
+        if let Some(waker) = self.asleep.take() {
+            waker.wake();
+        }
     }
 }
 
 /// The node's end of an [`Outbox`].
 pub(super) struct Sink {
     pub(super) out: Rc<RefCell<Outbox>>,
-    pub(super) wake: Rc<Notify>,
     pub(super) hub: NodeHandle,
     /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up on them.
     pub(super) wants_causes: bool,
@@ -122,13 +110,13 @@ impl Sink {
             _ => cause.and_then(|cause| refusal_cause::of_request(&self.hub, cause)),
         };
         self.announce(&mut out, cause.as_deref());
-        let message = match out.encoding {
-            Encoding::Json => Message::Text(json_reply(tag, reply, cause.as_deref()).into()),
-            Encoding::Binary => {
-                Message::Binary(encode_server(&ServerFrame::Reply { id: tag, reply }))
-            }
+        let length = match out.encoding {
+            Encoding::Json => out.push(TEXT, json_reply(tag, reply, cause.as_deref()).as_bytes()),
+            Encoding::Binary => out.push(
+                BINARY,
+                &encode_server(&ServerFrame::Reply { id: tag, reply }),
+            ),
         };
-        let length = out.push(message);
         out.window.answer(length);
     }
 
@@ -136,7 +124,7 @@ impl Sink {
     fn announce(&self, out: &mut Outbox, cause: Option<&str>) {
         if let Some(cause) = cause.filter(|_| self.wants_causes && out.encoding == Encoding::Binary)
         {
-            out.push(Message::Text(cause.into()));
+            out.push(TEXT, cause.as_bytes());
         }
     }
 }
@@ -181,15 +169,15 @@ impl ClientSink for Sink {
     }
 
     fn encoded_reply(&mut self, _: u64, zxid: Index, reply: Vec<u8>) {
-        let mut out = self.out.borrow_mut();
-        let message = match out.encoding {
-            // The encoder has made these bytes from a string.
-            Encoding::Json => Message::Text(reply.try_into().unwrap_or_default()),
-            Encoding::Binary => Message::Binary(reply.into()),
+        let out = &mut *self.out.borrow_mut();
+        let opcode = match out.encoding {
+            Encoding::Json => TEXT,
+            Encoding::Binary => BINARY,
         };
         out.zxid = out.zxid.max(zxid);
-        out.is_backlog = true;
-        let length = out.push(message);
+        // The reply has waited for its thread, so the lease is checked again.
+        out.buffer.block(out.window.limits());
+        let length = out.push(opcode, &reply);
         out.window.answer(length);
     }
 
@@ -230,19 +218,20 @@ impl ClientSink for Sink {
         self.announce(&mut out, cause);
         out.push_frame(|| bye(reason, cause), || ServerFrame::Bye(reason));
         out.closing = Some(reason);
-        self.wake.notify_one();
+        out.wake();
     }
 
     fn send_away(&mut self) {
-        self.out.borrow_mut().is_sent_away = true;
-        self.wake.notify_one();
+        let mut out = self.out.borrow_mut();
+        out.is_sent_away = true;
+        out.wake();
     }
 
     fn resume(&mut self) {
-        self.wake.notify_one();
+        self.out.borrow_mut().wake();
     }
 
     fn flush(&mut self) {
-        self.wake.notify_one();
+        self.out.borrow_mut().wake();
     }
 }

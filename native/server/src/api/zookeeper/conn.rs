@@ -4,13 +4,14 @@
 
 mod login;
 mod outbox;
+mod pings;
 mod writing;
 
 use core::cell::RefCell;
 use core::future::{Future, poll_fn};
 use core::ops::ControlFlow;
 use core::pin::{Pin, pin};
-use core::task::{Context, Poll, Waker};
+use core::task::{Context, Poll};
 use core::time::Duration;
 use std::collections::VecDeque;
 use std::io;
@@ -19,9 +20,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use otterkeeper_node::base::id::{ConnId, Index};
-use otterkeeper_node::flow::Subject;
+use otterkeeper_node::flow::Input;
 use otterkeeper_node::node::{CloseReason, NodeInput};
 use otterkeeper_node::request::{Identity, NodeRequest, Request};
 use tokio::io::AsyncReadExt;
@@ -35,8 +36,11 @@ use self::outbox::{Phase, Sink};
 use super::decode::{self, op};
 use super::encode::{self, Tag};
 use super::{Server, four_letter_words};
-use crate::driver::PauseTimer;
+use crate::api::memory::{ClientProtocol, OpenConnection};
+use crate::api::transfer::{self, BEFORE_SESSION_BYTES, Broken};
+use crate::driver::{Account, PauseTimer};
 use crate::net::accept::turned_away;
+use crate::net::lobby::Ticket;
 use crate::net::socket::Socket;
 use crate::net::stream::Stream;
 use crate::os::open_files::{Purpose, has_room};
@@ -65,6 +69,15 @@ enum End {
     CutOff(Incident, String),
 }
 
+impl From<Broken> for End {
+    fn from(broken: Broken) -> Self {
+        match broken {
+            Broken::Gone => Self::Gone,
+            Broken::Evicted(incident, why) => Self::CutOff(incident, why),
+        }
+    }
+}
+
 impl From<io::Error> for End {
     fn from(_: io::Error) -> Self {
         Self::Gone
@@ -89,11 +102,13 @@ impl From<WrongEnsemble> for End {
 pub(super) async fn run(
     server: Rc<Server>,
     security: Arc<Security>,
-    stream: Stream,
+    (stream, ticket): (Stream, Ticket),
     address: String,
     ids: Vec<Identity>,
 ) {
     let _served = server.hub.serving();
+    let _counted = OpenConnection::new(ClientProtocol::ZooKeeper, stream.is_encrypted());
+    let account = poll_fn(|cx| Poll::Ready(server.hub.open_account(cx.waker()))).await;
     let login = server.hub.limits().login;
     let out = Rc::new(RefCell::new(Outbox::new(server.hub.open_window())));
     Socket(stream.as_raw_fd()).buffer_little(0);
@@ -103,6 +118,8 @@ pub(super) async fn run(
         stream,
         address,
         ids,
+        ticket,
+        account,
         rest: BytesMut::new(),
         out,
         stage: Stage::Fresh,
@@ -112,6 +129,7 @@ pub(super) async fn run(
         seen: Index(0),
         held: None,
         last_read: 0,
+        has_received: false,
         pause: PauseTimer::default(),
     };
     let end = conn.serve().await;
@@ -129,7 +147,7 @@ pub(super) async fn run(
         End::Late => conn.socket().reset_on_close(),
         End::CutOff(Incident::TooManyFiles, _) => turned_away(address),
         End::CutOff(incident, why) => {
-            if matches!(incident, Incident::SlowReader) {
+            if matches!(incident, Incident::SlowReader | Incident::StalledRequest) {
                 conn.socket().reset_on_close();
             }
             note(incident, || {
@@ -146,6 +164,9 @@ struct Connection {
     address: String,
     /// The identities of the client that are known before it speaks.
     ids: Vec<Identity>,
+    /// Released with the first packet or word.
+    ticket: Ticket,
+    account: Account,
     /// Bytes that were read and not yet passed on: part of a frame, or frames that must wait.
     rest: BytesMut,
     out: Rc<RefCell<Outbox>>,
@@ -162,6 +183,8 @@ struct Connection {
     held: Option<Box<Ask>>,
     /// The bytes that the last read brought.
     last_read: usize,
+    /// Whether bytes have arrived since the last report to the account.
+    has_received: bool,
     pause: PauseTimer,
 }
 
@@ -204,7 +227,12 @@ impl Connection {
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
         match self.advance(cx) {
-            Ok(()) => {
+            Ok(is_reading) => {
+                self.account.report_input(Input {
+                    bytes: self.rest.len() + self.held.as_ref().map_or(0, |ask| ask.length),
+                    has_progressed: core::mem::take(&mut self.has_received),
+                    awaits_client: is_reading && !self.rest.is_empty(),
+                });
                 self.out.borrow_mut().asleep = Some(cx.waker().clone());
                 Poll::Pending
             }
@@ -213,18 +241,19 @@ impl Connection {
     }
 
     /// Does everything that can be done without waiting. On return the task is registered with the socket, the timer
-    /// and the out-buffer, which can bring more work.
-    fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+    /// and the out-buffer, which can bring more work. Returns whether it waits for the next request.
+    fn advance(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         self.out.borrow_mut().asleep = None;
         loop {
             self.write(cx)?;
             self.watch_limit(cx)?;
             if let (Stage::Open(id), Some(ask)) = (self.stage, self.held.take())
-                && self.pass_on(id, *ask, cx.waker())
+                && self.pass_on(id, *ask)
             {
+                self.account.finish_request();
                 continue;
             }
-            if self.poll_login(cx) {
+            if self.poll_login(cx) || self.account.is_read_waiting() && self.answer_pings(cx)? {
                 continue;
             }
             if !self.may_read() {
@@ -232,11 +261,14 @@ impl Connection {
             }
             if !self.rest.is_empty() {
                 let mut rest = core::mem::take(&mut self.rest);
-                let understood = self.understand(&mut rest, cx.waker());
+                let understood = self.understand(&mut rest);
                 self.rest = rest;
                 if understood? {
                     continue;
                 }
+            }
+            if !self.may_receive()? {
+                break;
             }
             // A client that keeps the socket full must let the others in.
             let is_bulk = READ_BYTES / 4 <= self.last_read;
@@ -244,7 +276,7 @@ impl Connection {
                 break;
             }
             if self.read(cx)?.is_pending() {
-                return Ok(());
+                return Ok(true);
             }
         }
         let out = self.out.borrow();
@@ -254,13 +286,7 @@ impl Connection {
             self.pause
                 .poll(cx, conn, socket, out.session.1, out.buffer.is_backlog());
         }
-        Ok(())
-    }
-
-    fn touch(&self) {
-        if let Stage::Open(id) = self.stage {
-            self.server.hub.touch(id);
-        }
+        Ok(false)
     }
 
     /// Whether a packet has been read that the node does not have yet.
@@ -278,6 +304,31 @@ impl Connection {
         }
     }
 
+    /// The length of the frame that has begun to arrive, once that is known. It has been checked.
+    fn announced(&self) -> Option<usize> {
+        Some(u32::from_be_bytes(*self.rest.first_chunk()?) as usize)
+    }
+
+    /// Whether more may be read of the frame that has begun to arrive.
+    fn may_receive(&self) -> Result<bool, End> {
+        let (Stage::Open(id), Some(length)) = (self.stage, self.announced()) else {
+            return Ok(true);
+        };
+        let window = &self.out.borrow().window;
+        let is_allowed = transfer::is_length_allowed((&self.server.hub, id), window, length)
+            .map_err(|why| End::CutOff(Incident::LongRequest, why))?;
+        Ok(is_allowed && self.account.may_receive(length))
+    }
+
+    /// The most bytes to read at once, if `missing` are known to belong to the present frame.
+    fn read_size(&self, usual: usize, missing: usize) -> usize {
+        if self.stage == Stage::Fresh {
+            BEFORE_SESSION_BYTES
+        } else {
+            self.account.read_size(usual, missing)
+        }
+    }
+
     /// Reads once, and passes on the complete frames that this brings.
     fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
         if self.rest.is_empty() {
@@ -287,36 +338,49 @@ impl Connection {
             if scratch.capacity() < READ_BYTES / 4 {
                 scratch.reserve(READ_BYTES);
             }
-            let read = self.fill(cx, &mut scratch)?;
+            let read = self.fill(cx, &mut scratch, self.read_size(READ_BYTES, 0))?;
             if read.is_ready() {
                 self.borrow_buffer();
-                self.understand(&mut scratch, cx.waker())?;
+                self.understand(&mut scratch)?;
                 self.rest = BytesMut::from(scratch.as_ref());
             }
             return Ok(read);
         }
         // Part of a frame is here already. Memory grows with the bytes that have come, never with the length that the
         // frame claims.
+        let end = self.announced().map_or(0, |length| 4 + length);
         let mut rest = core::mem::take(&mut self.rest);
-        self.server.hub.receiving(rest.len());
-        rest.reserve(rest.len().clamp(4 << 10, READ_BYTES));
-        let read = self.fill(cx, &mut rest);
+        let before = rest.len();
+        self.server.hub.receiving(before);
+        rest.reserve(before.clamp(4 << 10, READ_BYTES));
+        let missing = end.saturating_sub(before);
+        let read = self.fill(cx, &mut rest, self.read_size(missing + READ_BYTES, missing));
         if matches!(read, Ok(Poll::Ready(()))) {
-            self.understand(&mut rest, cx.waker())?;
+            self.understand(&mut rest)?;
         }
-        if !rest.is_empty() {
+        // What follows a long frame must not keep its memory.
+        let has_left_long_frame = before >= READ_BYTES && rest.len() < before;
+        if has_left_long_frame {
+            self.rest = BytesMut::from(rest.as_ref());
+        } else if !rest.is_empty() {
             self.rest = rest;
         }
         read
     }
 
-    fn fill(&mut self, cx: &mut Context<'_>, buffer: &mut BytesMut) -> Result<Poll<()>, End> {
+    fn fill(
+        &mut self,
+        cx: &mut Context<'_>,
+        buffer: &mut BytesMut,
+        most: usize,
+    ) -> Result<Poll<()>, End> {
         self.last_read = 0;
-        let read = pin!(self.stream.read_buf(buffer)).poll(cx);
+        let mut room = buffer.limit(most);
+        let read = pin!(self.stream.read_buf(&mut room)).poll(cx);
         match read? {
             Poll::Ready(0) => Err(End::Gone),
             Poll::Ready(len) => {
-                self.last_read = len;
+                (self.last_read, self.has_received) = (len, true);
                 BYTES_RECEIVED.add(len as u64);
                 Ok(Poll::Ready(()))
             }
@@ -326,7 +390,7 @@ impl Connection {
 
     /// Passes on the complete frames at the front of `buffer`, as long as the connection may read. Returns whether
     /// there was one.
-    fn understand(&mut self, buffer: &mut BytesMut, waker: &Waker) -> Result<bool, End> {
+    fn understand(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
         let before = self.out.borrow().window.asked();
         let now = self.server.hub.now();
         let mut prefetched = 0_usize;
@@ -341,7 +405,7 @@ impl Connection {
             if self.stage == Stage::Fresh
                 && let Some(word) = four_letter_words::recognise(length)
             {
-                self.stage = Stage::Word(word);
+                (self.stage, self.ticket) = (Stage::Word(word), Ticket::default());
                 return Ok(true);
             }
             let length = self.checked(i32::from_be_bytes(length))?;
@@ -355,7 +419,7 @@ impl Connection {
                         .result
                         .as_ref()
                         .map_or(0, |(data, _)| data.map_or(0, <[u8]>::len));
-                    let has_turn = self.has_turn(id, bytes, || Subject::of_path(path), waker);
+                    let has_turn = self.has_turn(bytes);
                     if has_turn {
                         self.out.borrow_mut().answer_data(xid, &reply);
                     }
@@ -363,13 +427,17 @@ impl Connection {
                 })
             {
                 buffer.advance(4 + length);
+                self.account.finish_request();
                 continue;
             }
             buffer.advance(4);
             let frame = buffer.split_to(length).freeze();
             match self.stage {
-                Stage::Open(id) => self.submit(id, &frame, waker)?,
+                Stage::Open(id) => self.submit(id, &frame)?,
                 _ => self.open(&frame)?,
+            }
+            if self.held.is_none() {
+                self.account.finish_request();
             }
         }
         let received = self.out.borrow().window.asked() + u64::from(self.is_waiting());
@@ -403,6 +471,10 @@ impl Connection {
     fn checked(&self, length: i32) -> Result<usize, End> {
         let limit = self.server.request_bytes;
         match usize::try_from(length) {
+            Ok(length) if self.stage == Stage::Fresh && length > BEFORE_SESSION_BYTES => {
+                let why = transfer::too_long_before_session(length);
+                Err(End::CutOff(Incident::LongRequest, why))
+            }
             Ok(length) if length <= self.out.borrow().dialect.packet_limit(limit) => Ok(length),
             Ok(length) => {
                 let why =
@@ -455,7 +527,8 @@ impl Connection {
             let why = "the server has reached its --connections limit";
             End::CutOff(Incident::TooManyConnections, why.into())
         })?;
-        self.stage = Stage::Open(id);
+        (self.stage, self.ticket) = (Stage::Open(id), Ticket::default());
+        self.account.attach(id);
         self.server.hub.notify(NodeInput::ZooKeeperClient(id));
         for identity in self.ids.drain(..) {
             self.server.hub.identify(id, identity);
@@ -483,21 +556,14 @@ impl Connection {
     }
 
     /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
-    fn has_turn(
-        &self,
-        id: ConnId,
-        reply_bytes: usize,
-        subject: impl FnOnce() -> Subject,
-        waker: &Waker,
-    ) -> bool {
+    fn has_turn(&self, reply_bytes: usize) -> bool {
         let out = self.out.borrow();
-        let reader = (id, &out.window, out.buffer.unsent().len());
-        let hub = &self.server.hub;
-        hub.takes_read(reader, reply_bytes, subject, waker)
+        let unsent = out.buffer.unsent().len();
+        self.account.may_read(&out.window, unsent, reply_bytes)
     }
 
     /// Passes a request to the node, or holds it. Returns whether it was passed on.
-    fn pass_on(&mut self, id: ConnId, ask: Ask, waker: &Waker) -> bool {
+    fn pass_on(&mut self, id: ConnId, ask: Ask) -> bool {
         let hub = &self.server.hub;
         let unfiltered;
         let request = match &ask.request {
@@ -511,7 +577,7 @@ impl Connection {
             _ => &Request::Ping,
         };
         let reply_bytes = hub.reply_bytes(request);
-        if !self.has_turn(id, reply_bytes.unwrap_or(0), || Subject::of(request), waker)
+        if reply_bytes.is_some_and(|bytes| !self.has_turn(bytes))
             || ask.is_write && !hub.takes_write(id, ask.length)
         {
             self.held = Some(Box::new(ask));
@@ -522,7 +588,7 @@ impl Connection {
         true
     }
 
-    fn submit(&mut self, id: ConnId, frame: &Bytes, waker: &Waker) -> Result<(), End> {
+    fn submit(&mut self, id: ConnId, frame: &Bytes) -> Result<(), End> {
         if let Some(token) = decode::sasl(frame) {
             let (xid, token) = token?;
             self.converse(id, xid, &token);
@@ -551,7 +617,7 @@ impl Connection {
                     length: frame.len(),
                     is_write: decode::is_write(frame),
                 };
-                self.pass_on(id, ask, waker);
+                self.pass_on(id, ask);
             }
             Err(refusal) => {
                 // Only an unknown operation closes the connection.

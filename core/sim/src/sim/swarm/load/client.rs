@@ -19,6 +19,17 @@ pub(super) struct Client {
     pub(super) requests: VecDeque<Request>,
     /// The bytes that it reads in one tick. A client that reads nothing is promised nothing.
     pub(super) speed: usize,
+    /// What a limited link brings it in this tick.
+    pub(super) link_share: Option<usize>,
+    /// The bytes that it has read since the server last looked.
+    pub(super) taken: usize,
+    /// The bytes of a large request that it sends in one tick, and those that are left in this one.
+    pub(super) upload_speed: usize,
+    may_upload: usize,
+    /// It sends no more than this much of a request, and is then promised nothing.
+    pub(super) stalls_at: Option<usize>,
+    /// Whether it waits for the server however long that takes, as with a long session timeout.
+    pub(super) never_gives_up: bool,
     /// Whether it pings. Some clients do not while they receive something.
     pub(super) pings: bool,
     /// A request that it sends at intervals, the interval, and when it is due next.
@@ -48,6 +59,12 @@ impl Client {
         Self {
             requests: VecDeque::from([Request::Connect(connect)]),
             speed: usize::MAX,
+            link_share: None,
+            taken: 0,
+            upload_speed: usize::MAX,
+            may_upload: usize::MAX,
+            stalls_at: None,
+            never_gives_up: false,
             pings: true,
             repeats: None,
             in_socket: 0,
@@ -77,7 +94,24 @@ impl Client {
     }
 
     pub(super) fn lives_in(&self, session: SessionId) -> bool {
-        self.session == Some(session) && 0 < self.speed
+        self.session == Some(session) && self.is_healthy()
+    }
+
+    const fn is_healthy(&self) -> bool {
+        self.speed > 0 && self.stalls_at.is_none()
+    }
+
+    /// The bytes that it would read in this tick.
+    pub(super) fn wants(&self) -> usize {
+        self.in_socket.min(self.speed)
+    }
+
+    /// Sends more of a request of this length, of which `sent` bytes have arrived. Returns how much.
+    pub(super) fn upload(&mut self, sent: usize, length: usize) -> usize {
+        let end = length.min(self.stalls_at.unwrap_or(length));
+        let bytes = (end - sent).min(self.may_upload);
+        self.may_upload -= bytes;
+        bytes
     }
 
     /// The bytes that the socket would take.
@@ -112,8 +146,8 @@ impl Client {
         self.is_connected = false;
         self.complaint = match reason {
             Some(CloseReason::Closed) => None,
-            _ if self.speed == 0 => None,
-            None => Some("was cut off as a slow reader although it reads".into()),
+            _ if !self.is_healthy() => None,
+            None => Some("was cut off although it keeps reading and sending".into()),
             Some(reason) => Some(format!("was disconnected: {reason:?}")),
         };
     }
@@ -123,8 +157,11 @@ impl Client {
         if let Some(complaint) = self.complaint.take() {
             return Err(complaint);
         }
-        if 0 < self.in_socket || self.speed == 0 {
-            self.in_socket = self.in_socket.saturating_sub(self.speed);
+        let read = self.link_share.take().unwrap_or_else(|| self.wants());
+        self.in_socket -= read;
+        self.taken += read;
+        self.may_upload = self.upload_speed;
+        if read > 0 || !self.is_healthy() || self.never_gives_up {
             self.heard = now;
         }
         if !self.is_connected {

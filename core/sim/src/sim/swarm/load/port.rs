@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use otterkeeper_node::flow::{
-    Allowance, Liveness, LongRequests, Paused, Pipelines, Subject, Unsent,
+    AccountId, Accounts, Action, Input, Liveness, LongRequests, Output, Paused, Pipelines,
 };
 use otterkeeper_node::internal::held_events;
 
@@ -29,9 +29,9 @@ pub(super) struct Port {
     /// The number of a connection is the place of its client.
     conns: BTreeMap<ConnId, Conn>,
     turns: Turns<ConnId, ConnId>,
-    allowance: Allowance,
-    /// The reads that wait because the allowance is exceeded.
-    held_reads: Turns<ConnId, ConnId>,
+    accounts: Accounts,
+    /// The bytes that the link to all clients carries in one tick.
+    pub(super) bandwidth: usize,
     line: WriteLine,
     pipelines: Rc<Pipelines>,
     long_requests: LongRequests,
@@ -50,6 +50,8 @@ struct Conn {
     buffer: SendBuffer,
     turn: Turn,
     waits_for_turn: bool,
+    /// The bytes that have arrived of the next request.
+    received: usize,
     liveness: Liveness,
     /// For each request without a reply: when it was passed on, if it is a write.
     asked_at: VecDeque<Option<Time>>,
@@ -63,8 +65,8 @@ impl Port {
             limits,
             conns: BTreeMap::new(),
             turns: limits.turns(),
-            allowance: Allowance::new(&limits),
-            held_reads: limits.turns(),
+            accounts: Accounts::new(&limits),
+            bandwidth: usize::MAX,
             line: WriteLine::new(limits),
             pipelines: Rc::default(),
             long_requests: LongRequests::default(),
@@ -82,6 +84,7 @@ impl Port {
             buffer: SendBuffer::default(),
             turn: Turn::Outside,
             waits_for_turn: false,
+            received: 0,
             liveness: Liveness::default(),
             asked_at: VecDeque::new(),
             outputs: VecDeque::new(),
@@ -101,6 +104,29 @@ impl Port {
         self.conns.values().map(|it| it.buffer.unsent().len()).sum()
     }
 
+    pub(super) fn unfinished(&self) -> usize {
+        self.conns.values().map(|it| it.received).sum()
+    }
+
+    /// Divides one tick of the link evenly among the clients that have something to read.
+    pub(super) fn share_link(&self, now: Time, clients: &mut [Client]) {
+        if self.bandwidth == usize::MAX {
+            return;
+        }
+        let places = self.conns.keys().map(|id| id.0 as usize);
+        let mut readers: Vec<usize> = places.filter(|it| clients[*it].wants() > 0).collect();
+        // The last ones get what the others leave, so that place must rotate.
+        let first = (now.0 / TICK.0) as usize % readers.len().max(1);
+        readers.rotate_left(first);
+        let mut left = self.bandwidth;
+        for (served, place) in readers.iter().enumerate() {
+            let client = &mut clients[*place];
+            let bytes = client.wants().min(left / (readers.len() - served));
+            client.link_share = Some(bytes);
+            left -= bytes;
+        }
+    }
+
     pub(super) fn largest_buffer(&self) -> usize {
         let buffers = self.conns.values().map(|it| it.buffer.bytes.len());
         buffers.max().unwrap_or(0)
@@ -114,11 +140,8 @@ impl Port {
         clients: &mut [Client],
     ) -> (Vec<NodeInput>, usize) {
         let mut first = Vec::new();
-        // Every connection reports below, so none needs waking.
-        self.allowance.enforce(held_events(view), now, |_| {});
-        self.held_reads.hold(self.allowance.is_exceeded());
+        self.enforce(now, view, clients);
         self.turns.renew(|conn| first.push(conn));
-        self.held_reads.renew(|conn| first.push(conn));
         for id in &first {
             self.conns
                 .entry(*id)
@@ -135,6 +158,7 @@ impl Port {
         {
             let client = &mut clients[id.0 as usize];
             work += self.write(id, now, view, client) + self.read(id, now, view, client);
+            self.report(id, now, view, client);
         }
         if self.check_at <= now {
             self.check_at = now + Liveness::interval(TIMEOUT);
@@ -146,6 +170,36 @@ impl Port {
         }
         self.write_bytes = 0;
         (mem::take(&mut self.inputs), work)
+    }
+
+    fn enforce(&mut self, now: Time, view: View<'_>, clients: &mut [Client]) {
+        let held = held_events(view).iter();
+        let held = held.filter(|(id, _)| self.conns.contains_key(id));
+        self.accounts.count_held(now, || {
+            held.map(|(id, bytes)| (AccountId(id.0), *bytes)).collect()
+        });
+        // Every connection is served in each round, so none needs waking.
+        self.accounts.enforce(now, |id, action| {
+            let (conn, client) = (ConnId(id.0), &mut clients[id.0 as usize]);
+            if matches!(action, Action::Evict(_)) && client.is_connected {
+                client.cut_off(None);
+                self.inputs.push(NodeInput::ClientGone { conn });
+            }
+        });
+    }
+
+    /// Tells the account what a connection holds.
+    fn report(&mut self, id: ConnId, now: Time, view: View<'_>, client: &mut Client) {
+        let Some(conn) = self.conns.get_mut(&id) else {
+            return;
+        };
+        let is_leased = view.session_lease(id).is_none_or(|until| now < until);
+        let output = Output {
+            taken: mem::take(&mut client.taken),
+            awaits_server: !is_leased && client.room() > 0,
+            ..conn.window.output(conn.buffer.unsent().len())
+        };
+        self.accounts.report_output(AccountId(id.0), output, now);
     }
 
     /// A connection is paused if it has left requests in its socket.
@@ -193,23 +247,56 @@ impl Port {
                 self.inputs.push(NodeInput::LongRequest);
                 break;
             }
+            let account = AccountId(id.0);
+            if self.accounts.is_read_waiting(account) {
+                // Its pings go first.
+                let ping = client.requests.iter().position(|it| *it == Request::Ping);
+                let Some(ping) = ping.and_then(|at| client.requests.remove(at)) else {
+                    break;
+                };
+                conn.window.ask(HEADER, None);
+                conn.asked_at.push_back(None);
+                self.inputs.push(input_of(id, conn.window.asked(), ping));
+                break;
+            }
+            if length > self.limits.large {
+                let may_receive =
+                    conn.received < length && self.accounts.may_receive(account, length, || now);
+                let before = conn.received;
+                if may_receive {
+                    conn.received += client.upload(before, length);
+                }
+                let input = Input {
+                    bytes: conn.received,
+                    has_progressed: conn.received > before,
+                    awaits_client: may_receive && conn.received < length,
+                };
+                self.accounts.report_input(account, input, now);
+                if conn.received < length {
+                    break;
+                }
+            }
             let weight = length.max(reply_bytes.unwrap_or(0));
-            let bytes = reply_bytes.unwrap_or(0);
-            let unsent = conn.buffer.unsent().len();
-            if conn.window.may_back_up(bytes, unsent)
-                && self.allowance.holds_back(id, Subject::of(request))
-            {
-                self.held_reads.hold(true);
-                let weight = bytes.max(self.limits.socket);
-                conn.waits_for_turn = !self.held_reads.take(weight, id, || id);
-            } else if conn.turn == Turn::Outside && self.limits.large <= weight {
+            if conn.turn == Turn::Outside && weight >= self.limits.large {
                 conn.waits_for_turn = !self.turns.take(weight, id, || id);
             }
+            let unsent = conn.buffer.unsent().len();
+            let mut may_read = |bytes| {
+                self.accounts
+                    .may_read(account, &conn.window, unsent, bytes, || now)
+            };
             let asker = (id, &mut conn.turn);
             if conn.waits_for_turn
+                || reply_bytes.is_some_and(|bytes| !may_read(bytes))
                 || written.is_some() && !self.line.takes(asker, length as u64, room, || now)
             {
                 break;
+            }
+            if reply_bytes.is_some() {
+                self.accounts.stop_waiting(account);
+            }
+            if mem::take(&mut conn.received) > 0 {
+                self.accounts.finish_request(account);
             }
             conn.window.ask(length, reply_bytes);
             conn.asked_at.push_back(written.map(|_| now));
@@ -248,19 +335,14 @@ impl Port {
         } else {
             conn.buffer.block(&self.limits);
         }
-        let report = Unsent {
-            bytes: unsent - written,
-            longest_reply: conn.window.longest_reply(),
-            taken: written,
-        };
-        let may_stay = self.allowance.report(id, report, || now);
-        if client.is_connected && (!may_stay || conn.window.is_overrun(report.bytes)) {
+        conn.window.took(written);
+        if client.is_connected && conn.window.is_overrun(unsent - written) {
             client.cut_off(None);
             self.inputs.push(NodeInput::ClientGone { conn: id });
         }
         if !client.is_connected {
             self.conns.remove(&id);
-            self.allowance.forget(id);
+            self.accounts.forget(AccountId(id.0));
         }
         written
     }
@@ -377,7 +459,7 @@ fn sizes_of(response: &Response) -> (usize, usize) {
         }
         Response::Children { names, .. } => {
             let length = names.iter().map(|name| 4 + name.len()).sum();
-            (length, NAME_BYTES * names.len())
+            (length, length.max(NAME_BYTES * names.len()))
         }
         _ => (0, 0),
     }

@@ -19,6 +19,8 @@ use crate::sim::{Property, SimAction, place_of};
 const PATIENCE: Span = Span::from_ms(30_000);
 /// The time in which a small write is done, whatever other clients do.
 const PROMPTLY: Span = Span::from_ms(200);
+/// The time in which a large request is served although others hold its memory and do nothing.
+const A_FEW_SECONDS: Span = Span::from_ms(5_000);
 /// The speed at which a follower 80 ms away must catch up, in bytes a second beyond the writes that go on.
 const CATCH_UP_SPEED: u64 = 16_000_000;
 
@@ -48,10 +50,14 @@ pub enum Workload {
     Churn,
     /// A very long request stalls the leader for longer than an election timeout.
     LongRequest,
+    /// A herd reads a large value or a list of long names over a link that needs many seconds.
+    SlowLink,
+    /// A crowd stops in the middle of large requests, beside a client that sends one slowly.
+    StalledWriters,
 }
 
 impl Workload {
-    pub(super) const ALL: [Self; 11] = [
+    pub(super) const ALL: [Self; 13] = [
         Self::LargeWrites,
         Self::WideParent,
         Self::CleanUp,
@@ -63,6 +69,8 @@ impl Workload {
         Self::StalledReaders,
         Self::Churn,
         Self::LongRequest,
+        Self::SlowLink,
+        Self::StalledWriters,
     ];
 
     /// The smallest share of a memory budget, in MiB, under which this load harms no one.
@@ -139,6 +147,8 @@ impl Load {
             Workload::StalledReaders => self.stalled_readers(main, at),
             Workload::Churn => self.churn(main, at),
             Workload::LongRequest => self.long_request(leader),
+            Workload::SlowLink => self.slow_link(main, at),
+            Workload::StalledWriters => self.stalled_writers(main, at),
         }?;
         // Some harm shows late.
         self.pass(Span::from_ms(600))
@@ -344,13 +354,78 @@ impl Load {
         self.demand(PROMPTLY, "a write passes stalled readers", is_done)?;
         let is_done = |load: &Self| load.clients[bystander].is_done();
         self.demand(PROMPTLY, "a large read passes stalled readers", is_done)?;
-        self.ask(main, [get])?;
+        // It joins the line after the whole crowd.
+        self.pass(Span::from_ms(500))?;
+        self.clients[main].send([get]);
+        let is_done = |load: &Self| load.clients[main].is_done();
+        self.demand(A_FEW_SECONDS, "stalled readers make room", is_done)?;
         let is_closed = |load: &Self| crowd.iter().any(|it| !load.clients[*it].is_connected);
         self.demand(
             Span::from_ms(1_500),
             "a stalled reader is closed",
             is_closed,
         )
+    }
+
+    fn slow_link(&mut self, main: usize, at: NodeId) -> Flow {
+        // Each client must hear something while it waits for longer than its timeout.
+        const SECONDS: u64 = 7;
+        let (bytes, get) = if self.rng.chance(500) {
+            self.ask(main, [persistent("/a", 1_000_000)])?;
+            (1_000_000, read(ReadKind::Data, "/a", self.rng.chance(500)))
+        } else {
+            let child = |number| persistent(&format!("/a{}", long_path(number, 10_000)), 0);
+            let fill = [persistent("/a", 0)].into_iter().chain((0..90).map(child));
+            self.ask(main, fill)?;
+            (
+                912_000,
+                read(ReadKind::Children, "/a", self.rng.chance(500)),
+            )
+        };
+        let clients = self.rng.between(24, 40);
+        let herd = self.open_many(clients, at)?;
+        self.hosts[place_of(at)].port.bandwidth = per_tick(clients * bytes / SECONDS);
+        for client in &herd {
+            self.clients[*client].send([get.clone()]);
+        }
+        self.pass(Span::from_ms(1_000))?;
+        self.clients[main].send([persistent("/b", 100), read(ReadKind::Data, "/b", false)]);
+        let is_done = |load: &Self| load.clients[main].is_done();
+        self.demand(PROMPTLY, "small requests pass a herd", is_done)?;
+        let is_served = |load: &Self| herd.iter().all(|it| load.clients[*it].is_done());
+        let limit = Span::from_ms(SECONDS * 1_300 - 1_000);
+        self.demand(
+            limit,
+            "a herd is served at the speed of its link",
+            is_served,
+        )
+    }
+
+    fn stalled_writers(&mut self, main: usize, at: NodeId) -> Flow {
+        const BYTES: u64 = 1_000_000;
+        self.ask(main, [persistent("/a", 0)])?;
+        let clients = self.rng.between(60, 100);
+        let (crowd, writers) = (self.open_many(clients, at)?, self.open_many(2, at)?);
+        for client in &crowd {
+            self.clients[*client].stalls_at = Some(scaled(BYTES) - 1);
+            self.clients[*client].send([set("/a", BYTES)]);
+        }
+        self.pass(Span::from_ms(100))?;
+        self.clients[main].send([set("/a", 100)]);
+        let is_done = |load: &Self| load.clients[main].is_done();
+        self.demand(PROMPTLY, "a small write passes stalled writers", is_done)?;
+        // The second takes longer than a request may stand still.
+        for (writer, seconds) in writers.into_iter().zip([0, 3]) {
+            let client = &mut self.clients[writer];
+            // Its pings are stuck after the request.
+            client.never_gives_up = true;
+            client.upload_speed = per_tick(BYTES.checked_div(seconds).unwrap_or(1 << 30));
+            client.send([set("/a", BYTES)]);
+            let is_done = |load: &Self| load.clients[writer].is_done();
+            let limit = A_FEW_SECONDS + Span::from_ms(seconds * 1_000);
+            self.demand(limit, "a large write passes stalled writers", is_done)?;
+        }
+        Ok(())
     }
 
     fn churn(&mut self, main: usize, at: NodeId) -> Flow {

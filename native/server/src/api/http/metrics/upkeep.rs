@@ -8,8 +8,8 @@ use otterkeeper_node::node::View;
 
 use super::Metrics;
 use crate::api::memory;
-use crate::driver::backup;
 use crate::driver::budget::Budget;
+use crate::driver::{NodeHandle, backup};
 use crate::peer::Peers;
 use crate::telemetry::certificate_expiry;
 use crate::telemetry::damage::Damage;
@@ -79,6 +79,24 @@ pub(super) fn put_memory(budget: Budget, view: View<'_>, metrics: &mut Metrics) 
         "Time for which writes waited for a snapshot, because the log had filled its memory.";
     let held_back = Duration::from_micros(snapshot_health(view).held_back.0).as_secs_f64();
     metrics.put("counter", "writes_held_back_seconds_total", help, held_back);
+}
+
+pub(super) fn put_connections(hub: &NodeHandle, metrics: &mut Metrics) {
+    let totals = hub.buffered();
+    let name = "connection_bytes";
+    let help = "What connections hold: clients' unsent output and unfinished requests.";
+    metrics.head("gauge", name, help);
+    for (kind, bytes) in [("unsent", totals.unsent), ("unfinished", totals.unfinished)] {
+        metrics.sample(name, &format!("{{kind=\"{kind}\"}}"), bytes);
+    }
+    let help =
+        "Connections whose next large read or request waits for its share of the memory budget.";
+    metrics.put(
+        "gauge",
+        "connections_waiting_for_memory",
+        help,
+        totals.waiting,
+    );
 }
 
 pub(super) fn put_damage(metrics: &mut Metrics) {

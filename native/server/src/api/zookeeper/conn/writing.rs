@@ -1,20 +1,18 @@
 //! Methods of [`Connection`] that write its out-buffer, and close it once that is done.
 
 use core::future::Future;
-use core::pin::pin;
 use core::task::{Context, Poll};
 use core::time::Duration;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::time::SystemTime;
 
-use otterkeeper_node::flow::Unsent;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::outbox::{Outbox, Phase};
 use super::{Connection, End, Stage};
-use crate::driver::OVER_ALLOWANCE;
+use crate::api::transfer::Sender;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::telemetry::incidents::Incident;
 
@@ -30,46 +28,21 @@ impl Connection {
 
     /// Writes the out-buffer, as far as the socket takes it and the session's lease permits.
     pub(super) fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
-        let (hub, socket) = (&self.server.hub, self.socket());
+        let sender = Sender {
+            hub: &self.server.hub,
+            account: &self.account,
+            conn: match self.stage {
+                Stage::Open(id) => Some(id),
+                _ => None,
+            },
+            socket: Some(self.socket()),
+            is_alive_by_reading: true,
+        };
         let out = &mut *self.out.borrow_mut();
-        let is_backlog = out.buffer.is_backlog();
-        if is_backlog && out.closed.is_some_and(closes_at_once) {
+        if out.buffer.is_backlog() && out.closed.is_some_and(closes_at_once) {
             return Err(End::Late);
         }
-        let may_write = match self.stage {
-            Stage::Open(id) if is_backlog => hub.may_send_backlog(id, Some(socket)),
-            _ => true,
-        };
-        let before = out.buffer.unsent().len();
-        while may_write && !out.buffer.unsent().is_empty() {
-            let written = pin!(self.stream.write(out.buffer.unsent())).poll(cx);
-            match written? {
-                Poll::Ready(0) => return Err(End::Gone),
-                Poll::Ready(len) if out.buffer.took(len, out.window.limits()) => self.touch(),
-                Poll::Ready(_) => {}
-                Poll::Pending => {
-                    out.buffer.block(out.window.limits());
-                    break;
-                }
-            }
-        }
-        let unsent = out.buffer.unsent().len();
-        if out.window.is_overrun(unsent) {
-            let why = format!("it left {unsent} bytes of replies unread");
-            return Err(End::CutOff(Incident::SlowReader, why));
-        }
-        let report = Unsent {
-            bytes: unsent,
-            longest_reply: out.window.longest_reply(),
-            taken: before - unsent,
-        };
-        if let Stage::Open(id) = self.stage
-            && !hub.report_unsent(id, report)
-        {
-            return Err(End::CutOff(Incident::SlowReader, OVER_ALLOWANCE.into()));
-        }
-        // With TLS, the last bytes may still wait for the socket.
-        if 0 < unsent || pin!(self.stream.flush()).poll(cx)?.is_pending() {
+        if !sender.write(&mut self.stream, &mut out.buffer, &mut out.window, cx)? {
             return Ok(());
         }
         if !out.buffer.bytes.is_empty() {

@@ -1,0 +1,374 @@
+//! The output that the clients of a member have yet to take.
+//!
+//! Reads can wait, so a large one starts only when its reply fits the allowance. Events cannot, so
+//! beyond the allowance they cost the connection that is furthest behind.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::mem;
+
+use super::account::STALL_LIMIT;
+use super::waiting_line::WaitingLine;
+use super::{AccountId, Action, Eviction, Limits};
+use crate::base::time::{Span, Time};
+use crate::config::Flaw;
+
+/// How long events may wait if the allowance is only just exceeded.
+const EVENT_GRACE: Span = Span::from_ms(1_000);
+/// How often the events that wait for a lease are counted.
+const COUNT_EVERY: Span = Span::from_ms(50);
+/// How often readers are measured while memory is short, and otherwise.
+const CHECK_EVERY: Span = Span::from_ms(200);
+const RELAXED_CHECK_EVERY: Span = Span::from_ms(2_000);
+/// Slow readers are closed once the link has been idle for this many checks.
+const IDLE_CHECKS: u32 = 15;
+/// A new backlog first fills the client's own buffers, which says nothing about its speed.
+const WARM_UP_CHECKS: u32 = 2;
+/// How long a client may take nothing while memory is short, however busy the link is.
+const CONTENDED_STALL_LIMIT: Span = Span::from_ms(10_000);
+
+/// A connection's output after an attempt to write it.
+#[derive(Clone, Copy, Default)]
+pub struct Output {
+    /// The bytes of replies that are left.
+    pub replies: usize,
+    /// The bytes of events that are left.
+    pub events: usize,
+    /// About the bytes of the large replies that are still to be built.
+    pub expected: usize,
+    /// The bytes that the client has taken since the last report.
+    pub taken: usize,
+    /// Whether what is left waits for the server, such as for a lease, and not for the client.
+    pub awaits_server: bool,
+}
+
+#[derive(Default)]
+struct Reader {
+    output: Output,
+    /// The bytes of its events that the node holds.
+    held: usize,
+    /// What is set aside for a read whose turn has come.
+    called: usize,
+    /// Since when it has had events.
+    events_since: Time,
+    progress: Option<Progress>,
+}
+
+/// How a client has been reading since its output first had to wait for it.
+struct Progress {
+    taken: usize,
+    /// The part of `taken` that earlier checks have seen.
+    checked: usize,
+    checks: u32,
+    taken_at: Time,
+}
+
+impl Reader {
+    const fn replies(&self) -> usize {
+        self.output.replies + self.output.expected + self.called
+    }
+
+    const fn events(&self) -> usize {
+        self.output.events + self.held
+    }
+}
+
+pub(super) struct Unsent {
+    limits: Limits,
+    allowance: usize,
+    readers: BTreeMap<AccountId, Reader>,
+    /// The weight of all replies, the bytes of all events, and the weight of the called reads.
+    replies: usize,
+    events: usize,
+    called: usize,
+    line: WaitingLine,
+    /// The bytes of the backlogs that were emptied since the last check.
+    delivered: usize,
+    /// Rises with each check at which reads wait beside an idle link, and falls with each other.
+    idle_checks: u32,
+    checked_at: Time,
+    count_at: Time,
+    events_deadline: Time,
+}
+
+impl Unsent {
+    pub(super) fn new(limits: &Limits) -> Self {
+        let allowance = limits.allowance.unwrap_or(usize::MAX);
+        Self {
+            limits: *limits,
+            allowance,
+            readers: BTreeMap::new(),
+            replies: 0,
+            events: 0,
+            called: 0,
+            line: WaitingLine::new(allowance),
+            delivered: 0,
+            idle_checks: 0,
+            checked_at: Time(0),
+            count_at: Time(0),
+            events_deadline: Time::NEVER,
+        }
+    }
+
+    /// Whether a reply needs no accounting in advance: it is small, or the socket will take it.
+    #[inline]
+    pub(super) const fn is_negligible(&self, bytes: usize, own: usize) -> bool {
+        let limit = if self.is_exceeded() {
+            self.limits.large
+        } else {
+            self.limits.socket
+        };
+        bytes == 0 || bytes + own < limit
+    }
+
+    pub(super) fn may_build(
+        &mut self,
+        id: AccountId,
+        bytes: usize,
+        own: usize,
+        now: impl FnOnce() -> Time,
+    ) -> bool {
+        let is_called = self.called > 0 && self.readers.get(&id).is_some_and(|it| it.called > 0);
+        let is_admitted = if is_called || self.limits.allowance.is_none() {
+            true
+        } else if own >= self.limits.large || bytes < self.limits.large && own > 0 {
+            // It has something to send, so it gets more only from memory that nobody else wants.
+            let is_modest = own + bytes == self.line.weight_of(own + bytes);
+            is_modest && self.line.is_empty() && self.used() + bytes <= self.allowance / 2
+        } else {
+            let weight = self.line.weight_of(bytes);
+            self.line.admits(id, weight, self.used(), now())
+        };
+        if is_admitted && (is_called || bytes >= self.limits.socket) {
+            self.update(id, |reader| {
+                reader.called = 0;
+                reader.output.expected += bytes;
+            });
+        }
+        is_admitted
+    }
+
+    pub(super) fn stop_waiting(&mut self, id: AccountId) {
+        self.line.leave(id);
+        self.update(id, |reader| reader.called = 0);
+    }
+
+    /// Events count only up to a quarter, so that a watcher cannot hold up large reads for good.
+    fn used(&self) -> usize {
+        self.replies + self.events.min(self.allowance / 4)
+    }
+
+    pub(super) fn report(&mut self, id: AccountId, output: Output, now: Time) {
+        let is_blocked = output.replies + output.events > 0 && !output.awaits_server;
+        let mut delivered = 0;
+        self.update(id, |reader| {
+            if reader.events() == 0 {
+                reader.events_since = now;
+            }
+            reader.output = output;
+            match &mut reader.progress {
+                Some(progress) if !is_blocked => {
+                    delivered = progress.taken + output.taken - progress.checked;
+                    reader.progress = None;
+                }
+                Some(progress) if output.taken > 0 => {
+                    progress.taken += output.taken;
+                    progress.taken_at = now;
+                }
+                None if is_blocked => {
+                    reader.progress = Some(Progress {
+                        taken: 0,
+                        checked: 0,
+                        checks: 0,
+                        taken_at: now,
+                    });
+                }
+                _ => {}
+            }
+        });
+        self.delivered = self.delivered.saturating_add(delivered);
+    }
+
+    pub(super) fn forget(&mut self, id: AccountId) {
+        self.line.leave(id);
+        self.update(id, |reader| *reader = Reader::default());
+    }
+
+    pub(super) fn count_held(
+        &mut self,
+        now: Time,
+        held: impl FnOnce() -> BTreeMap<AccountId, usize>,
+    ) {
+        if self.limits.allowance.is_none() || now < self.count_at {
+            return;
+        }
+        self.count_at = now + COUNT_EVERY;
+        let mut held = held();
+        for (id, _) in self.readers.iter().filter(|(_, reader)| reader.held > 0) {
+            held.entry(*id).or_insert(0);
+        }
+        for (id, bytes) in held {
+            self.update(id, |reader| {
+                if reader.events() == 0 {
+                    reader.events_since = now;
+                }
+                reader.held = bytes;
+            });
+        }
+    }
+
+    pub(super) fn enforce(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
+        self.limit_events(now, act);
+        if now >= self.check_at() {
+            self.check_readers(now, act);
+        }
+        // A few at a time, because their replies may turn out longer than expected.
+        while self.called < self.limits.step
+            && let Some((id, weight)) = self.line.call(self.used(), now)
+        {
+            self.update(id, |reader| reader.called = weight);
+            act(id, Action::Wake);
+        }
+    }
+
+    fn limit_events(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
+        self.events_deadline = Time::NEVER;
+        while self.events > self.allowance {
+            // The grace period shrinks with the square of the excess, because events keep coming.
+            let shrink = |time: u128| time * self.allowance as u128 / self.events as u128;
+            let grace = Span(shrink(shrink(EVENT_GRACE.0.into())) as u64);
+            let watchers = || self.readers.iter().filter(|(_, it)| it.events() > 0);
+            let lag = |reader: &Reader| {
+                let taken_at = reader.progress.as_ref().map(|it| it.taken_at);
+                let idle = now.since(taken_at.unwrap_or(reader.events_since)) + grace;
+                reader.events() as u128 * u128::from(idle.0)
+            };
+            let late = watchers().filter(|(_, it)| now >= it.events_since + grace);
+            let Some((&id, _)) = late.max_by_key(|(_, reader)| lag(reader)) else {
+                let oldest = watchers().map(|(_, it)| it.events_since).min();
+                self.events_deadline = oldest.unwrap_or(now) + grace;
+                return;
+            };
+            self.evict(id, Eviction::TooManyEvents, act);
+        }
+    }
+
+    /// Closes stalled readers, and slow ones if they are why other reads wait.
+    fn check_readers(&mut self, now: Time, act: &mut impl FnMut(AccountId, Action)) {
+        let stall_limit = if self.is_short() {
+            CONTENDED_STALL_LIMIT
+        } else {
+            STALL_LIMIT
+        };
+        let mut carried = mem::take(&mut self.delivered);
+        let (mut stalled, mut by_speed) = (Vec::new(), Vec::new());
+        for (id, reader) in &mut self.readers {
+            let Some(progress) = &mut reader.progress else {
+                continue;
+            };
+            progress.checks += 1;
+            // Until the last check's report, to allow for a server that was paused itself.
+            if self.checked_at >= progress.taken_at + stall_limit {
+                stalled.push(*id);
+                continue;
+            }
+            if progress.checks >= WARM_UP_CHECKS {
+                let recent = progress.taken - mem::replace(&mut progress.checked, progress.taken);
+                if progress.checks > WARM_UP_CHECKS {
+                    carried = carried.saturating_add(recent);
+                    by_speed.push((progress.taken / progress.checks as usize, *id));
+                }
+            }
+            // A socket takes bytes in bursts, so ask what the client has acknowledged meanwhile.
+            act(*id, Action::Wake);
+        }
+        for id in stalled {
+            self.evict(id, Eviction::StalledReader, act);
+        }
+        self.checked_at = now;
+
+        // On a full link, closing a reader would only waste what it has been sent.
+        let is_link_full =
+            carried >= self.limits.least_link && !self.limits.has(Flaw::ClosesReadersOnFullLink);
+        self.idle_checks = if !self.is_short() {
+            0
+        } else if is_link_full {
+            self.idle_checks.saturating_sub(2)
+        } else {
+            IDLE_CHECKS.min(self.idle_checks + 1)
+        };
+        if self.idle_checks == IDLE_CHECKS {
+            by_speed.sort_unstable();
+            for (_, id) in by_speed {
+                if !self.is_exceeded() && self.line.has_room_for_all(self.used()) {
+                    break;
+                }
+                self.evict(id, Eviction::SlowReader, act);
+            }
+        }
+    }
+
+    fn evict(&mut self, id: AccountId, why: Eviction, act: &mut impl FnMut(AccountId, Action)) {
+        self.forget(id);
+        act(id, Action::Evict(why));
+    }
+
+    fn is_short(&self) -> bool {
+        !self.line.is_empty() || self.is_exceeded()
+    }
+
+    pub(super) const fn is_exceeded(&self) -> bool {
+        self.replies > self.allowance
+    }
+
+    pub(super) fn is_contended(&self) -> bool {
+        !self.line.is_empty() || self.events > self.allowance
+    }
+
+    fn check_at(&self) -> Time {
+        if self.is_short() {
+            self.checked_at + CHECK_EVERY
+        } else {
+            self.checked_at + RELAXED_CHECK_EVERY
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Time {
+        if self.readers.is_empty() {
+            Time::NEVER
+        } else {
+            self.check_at().min(self.events_deadline)
+        }
+    }
+
+    pub(super) fn is_waiting(&self, id: AccountId) -> bool {
+        self.line.contains(id)
+    }
+
+    pub(super) fn waiting(&self) -> usize {
+        self.line.len()
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        let replies = self.readers.values().map(|reader| reader.output.replies);
+        replies.sum::<usize>() + self.events
+    }
+
+    /// Changes a reader, and keeps the sums right.
+    fn update(&mut self, id: AccountId, change: impl FnOnce(&mut Reader)) {
+        let reader = self.readers.entry(id).or_default();
+        self.replies -= self.line.weight_of(reader.replies());
+        self.events -= reader.events();
+        self.called -= reader.called;
+        change(reader);
+        self.replies += self.line.weight_of(reader.replies());
+        self.events += reader.events();
+        self.called += reader.called;
+        if reader.replies() + reader.events() == 0 {
+            self.readers.remove(&id);
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! How a WebSocket connection ends.
+
+use std::borrow::Cow;
+use std::io;
+
+use bytes::Bytes;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+
+use super::Client;
+use super::frames::{self, CLOSE, Violation};
+use crate::api::transfer::Broken;
+use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, closes_at_once};
+use crate::telemetry::incidents::{Incident, note};
+
+/// A close frame has room for this much of a reason.
+const MOST_REASON_BYTES: usize = 123;
+
+/// Why a connection ends.
+pub(super) enum End {
+    Broken(Broken),
+    /// The client sent a close frame with this payload.
+    Left(Bytes),
+    /// The node closed the connection, and everything is sent.
+    Closed,
+    /// The node closed the connection, and what the client has not taken is dropped.
+    Late,
+    /// The server stops, and everything is sent.
+    SentAway,
+    /// The client broke the protocol or a limit, as this text says.
+    CutOff(Incident, Cow<'static, str>),
+}
+
+impl From<Broken> for End {
+    fn from(broken: Broken) -> Self {
+        Self::Broken(broken)
+    }
+}
+
+impl From<io::Error> for End {
+    fn from(_: io::Error) -> Self {
+        Self::Broken(Broken::Gone)
+    }
+}
+
+impl From<Violation> for End {
+    fn from(violation: Violation) -> Self {
+        Self::CutOff(Incident::Malformed, violation.into())
+    }
+}
+
+/// The code of the WebSocket protocol for the end of a connection.
+const fn code_of(incident: Incident) -> CloseCode {
+    match incident {
+        Incident::LongRequest => CloseCode::Size,
+        Incident::Malformed => CloseCode::Unsupported,
+        _ => CloseCode::Policy,
+    }
+}
+
+fn close_frame(code: CloseCode, reason: &str) -> Vec<u8> {
+    let reason = &reason[..reason.floor_char_boundary(MOST_REASON_BYTES)];
+    let payload = [&u16::from(code).to_be_bytes(), reason.as_bytes()].concat();
+    let mut frame = Vec::new();
+    frames::push(&mut frame, CLOSE, &payload);
+    frame
+}
+
+/// Sends the last bytes, and waits for the client to end the connection too. If input lay unread,
+/// closing would reset the connection, and the last frames could be lost.
+async fn part(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), last: &[u8]) -> io::Result<()> {
+    stream.write_all(last).await?;
+    stream.shutdown().await?;
+    let mut unread = vec![0; 1_024];
+    while stream.read(&mut unread).await? > 0 {}
+    Ok(())
+}
+
+/// Tells a client that has no place here to try again.
+pub(super) async fn turn_away(mut stream: impl AsyncRead + AsyncWrite + Unpin, reason: &str) {
+    let frame = close_frame(CloseCode::Again, reason);
+    // Without an answer in time, the connection ends all the same.
+    let _ = timeout(CLOSING_LIMIT, part(&mut stream, &frame)).await;
+}
+
+impl Client {
+    /// Tells the client why the connection ends, if it still listens.
+    pub(super) async fn end(self, end: End, address: &str) {
+        let log = |incident, why: &str| {
+            note(incident, || {
+                format!("closed the connection from {address}: {why}")
+            });
+        };
+        let frame = match end {
+            End::Broken(Broken::Gone) => return,
+            End::Broken(Broken::Evicted(incident, why)) => {
+                log(incident, &why);
+                None
+            }
+            End::Late => None,
+            End::Left(payload) => {
+                let code = payload
+                    .first_chunk()
+                    .map(|it| u16::from_be_bytes(*it).into());
+                Some(match code {
+                    Some(code) if CloseCode::is_allowed(code) => {
+                        close_frame(code, str::from_utf8(&payload[2..]).unwrap_or_default())
+                    }
+                    Some(_) => close_frame(CloseCode::Protocol, "invalid close code"),
+                    None => close_frame(CloseCode::Normal, ""),
+                })
+            }
+            End::Closed => {
+                let why = "see the previous frame for the reason";
+                Some(close_frame(CloseCode::Normal, why))
+            }
+            End::SentAway => {
+                let why = "the server is stopping: try another server";
+                Some(close_frame(CloseCode::Away, why))
+            }
+            End::CutOff(incident, why) => {
+                log(incident, &why);
+                Some(close_frame(code_of(incident), &why))
+            }
+        };
+        let (mut stream, tcp, out) = self.into_parts();
+        // A backlog may be written only under a lease, which the node no longer renews.
+        let frame = frame.filter(|_| !out.buffer.is_backlog());
+        // Earlier requests of the client still get their replies.
+        let last = frame.map(|frame| [out.buffer.unsent(), &frame].concat());
+        let is_abrupt = out.closing.is_some_and(closes_at_once);
+        drop(out);
+        let must_reset = match last {
+            Some(last) if is_abrupt => timeout(ABRUPT_LIMIT, part(&mut stream, &last))
+                .await
+                .is_err(),
+            Some(last) => {
+                let _ = timeout(CLOSING_LIMIT, part(&mut stream, &last)).await;
+                false
+            }
+            None => true,
+        };
+        if let Some(tcp) = tcp.filter(|_| must_reset) {
+            tcp.reset_on_close();
+        }
+    }
+}

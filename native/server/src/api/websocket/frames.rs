@@ -1,0 +1,333 @@
+//! WebSocket frames in the connection's own buffers. The library parses and formats their headers.
+//! Its sockets cannot serve here: they keep their largest buffers for good, and hide what they hold.
+
+use std::io::Cursor;
+
+use bytes::{Buf, Bytes, BytesMut};
+use tokio_tungstenite::tungstenite::Utf8Bytes;
+use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{Control, Data, OpCode};
+
+pub(crate) const TEXT: OpCode = OpCode::Data(Data::Text);
+pub(crate) const BINARY: OpCode = OpCode::Data(Data::Binary);
+pub(crate) const PING: OpCode = OpCode::Control(Control::Ping);
+pub(crate) const PONG: OpCode = OpCode::Control(Control::Pong);
+pub(crate) const CLOSE: OpCode = OpCode::Control(Control::Close);
+
+const MOST_CONTROL_BYTES: usize = 125;
+
+/// A whole message from a client.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) enum Message {
+    Text(Utf8Bytes),
+    Binary(Bytes),
+    Ping(Bytes),
+    Pong,
+    Close(Bytes),
+}
+
+/// How a client has broken the protocol, as a sentence about it.
+pub(crate) type Violation = &'static str;
+
+/// Appends an unfragmented frame from the server, and returns its length.
+pub(crate) fn push(out: &mut Vec<u8>, opcode: OpCode, payload: &[u8]) -> usize {
+    let header = FrameHeader {
+        opcode,
+        ..FrameHeader::default()
+    };
+    let length = header.len(payload.len() as u64) + payload.len();
+    out.reserve(length);
+    // Writing to a vector cannot fail.
+    let _ = header.format(payload.len() as u64, out);
+    out.extend_from_slice(payload);
+    length
+}
+
+/// The header of a frame, and where its payload is.
+pub(crate) struct Frame {
+    pub(crate) header: FrameHeader,
+    pub(crate) start: usize,
+    pub(crate) length: usize,
+}
+
+impl Frame {
+    /// The frame at the start of these bytes, if they include its header.
+    pub(crate) fn at(bytes: &[u8]) -> Result<Option<Self>, Violation> {
+        let mut cursor = Cursor::new(bytes);
+        let parsed = FrameHeader::parse(&mut cursor).map_err(|_| "it sent an unknown opcode")?;
+        Ok(parsed.map(|(header, length)| Self {
+            header,
+            start: cursor.position() as usize,
+            length: usize::try_from(length).unwrap_or(usize::MAX),
+        }))
+    }
+
+    pub(crate) const fn end(&self) -> usize {
+        self.start.saturating_add(self.length)
+    }
+
+    const fn is_control(&self) -> bool {
+        matches!(self.header.opcode, OpCode::Control(_))
+    }
+
+    /// The rules of RFC 6455 for a single frame from a client.
+    fn check(&self) -> Result<(), Violation> {
+        let header = &self.header;
+        if header.rsv1 || header.rsv2 || header.rsv3 {
+            Err("it uses an extension that was not negotiated")
+        } else if header.mask.is_none() {
+            Err("it sent a frame without a mask")
+        } else if self.is_control() && (!header.is_final || self.length > MOST_CONTROL_BYTES) {
+            Err("it sent a long or fragmented control frame")
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Takes the frame, which is at the start of `bytes`, and returns its payload.
+    fn take(&self, bytes: &mut BytesMut) -> BytesMut {
+        bytes.advance(self.start);
+        let mut payload = bytes.split_to(self.length);
+        let mask = self.header.mask.unwrap_or_default();
+        let (words, rest) = payload.as_chunks_mut::<4>();
+        for word in words {
+            *word = (u32::from_ne_bytes(*word) ^ u32::from_ne_bytes(mask)).to_ne_bytes();
+        }
+        rest.iter_mut()
+            .zip(mask)
+            .for_each(|(byte, key)| *byte ^= key);
+        payload
+    }
+}
+
+/// A data message that has begun to arrive.
+#[derive(Clone, Copy)]
+pub(crate) struct Announced {
+    /// Its length as far as the headers have shown it.
+    pub(crate) length: usize,
+    /// Whether more fragments will follow.
+    pub(crate) may_grow: bool,
+}
+
+/// What has been read from a client, and not yet taken as a message.
+#[derive(Default)]
+pub(crate) struct Inbox {
+    pub(crate) bytes: BytesMut,
+    /// The kind and the payload so far of a fragmented message.
+    fragments: Option<(OpCode, BytesMut)>,
+}
+
+impl Inbox {
+    pub(crate) fn len(&self) -> usize {
+        self.bytes.len() + self.assembled()
+    }
+
+    fn assembled(&self) -> usize {
+        self.fragments.as_ref().map_or(0, |(_, it)| it.len())
+    }
+
+    /// The bytes that the next frame lacks, as far as that is known.
+    pub(crate) fn missing(&self) -> usize {
+        let frame = Frame::at(&self.bytes).ok().flatten();
+        frame.map_or(0, |frame| frame.end().saturating_sub(self.bytes.len()))
+    }
+
+    /// The message that is arriving. Its length is known before its bytes are.
+    pub(crate) fn announced(&self) -> Announced {
+        let frame = Frame::at(&self.bytes).ok().flatten();
+        let frame = frame.filter(|frame| !frame.is_control());
+        let length = frame.as_ref().map_or(0, |frame| frame.length);
+        Announced {
+            length: length.saturating_add(self.assembled()),
+            may_grow: frame.map_or(self.fragments.is_some(), |frame| !frame.header.is_final),
+        }
+    }
+
+    /// Takes the next message. It stops at a frame that would make the message longer than `limit`.
+    pub(crate) fn next(&mut self, limit: usize) -> Result<Option<Message>, Violation> {
+        while let Some(frame) = Frame::at(&self.bytes)? {
+            frame.check()?;
+            if self.bytes.len() < frame.end() {
+                break;
+            }
+            if frame.is_control() {
+                return message(frame.header.opcode, frame.take(&mut self.bytes)).map(Some);
+            }
+            if self.assembled() + frame.length > limit {
+                break;
+            }
+            let payload = frame.take(&mut self.bytes);
+            let is_continuation = frame.header.opcode == OpCode::Data(Data::Continue);
+            let (opcode, payload) = match self.fragments.take() {
+                None if is_continuation => return Err("it continued no message"),
+                None => (frame.header.opcode, payload),
+                Some((opcode, mut assembled)) if is_continuation => {
+                    assembled.extend_from_slice(&payload);
+                    (opcode, assembled)
+                }
+                Some(_) => return Err("it began a message in the middle of another"),
+            };
+            if frame.header.is_final {
+                return message(opcode, payload).map(Some);
+            }
+            self.fragments = Some((opcode, payload));
+        }
+        Ok(None)
+    }
+
+    /// Takes the first ping or pong, and leaves the frames before it.
+    pub(crate) fn next_ping(&mut self) -> Result<Option<Message>, Violation> {
+        let mut at = 0;
+        while let Some(frame) = Frame::at(&self.bytes[at..])? {
+            frame.check()?;
+            if self.bytes.len() - at < frame.end() {
+                break;
+            }
+            if matches!(frame.header.opcode, PING | PONG) {
+                let mut rest = self.bytes.split_off(at);
+                let payload = frame.take(&mut rest);
+                self.bytes.unsplit(rest);
+                return message(frame.header.opcode, payload).map(Some);
+            }
+            at += frame.end();
+        }
+        Ok(None)
+    }
+
+    /// Frees the room that a waiting connection does not need.
+    pub(crate) fn shrink(&mut self) {
+        if self.bytes.len() < self.bytes.capacity() / 4 || self.bytes.is_empty() {
+            self.bytes = BytesMut::from(&*self.bytes);
+        }
+    }
+}
+
+fn message(opcode: OpCode, payload: BytesMut) -> Result<Message, Violation> {
+    let payload = payload.freeze();
+    Ok(match opcode {
+        TEXT => Message::Text(payload.try_into().map_err(|_| "its text is not UTF-8")?),
+        PING => Message::Ping(payload),
+        PONG => Message::Pong,
+        CLOSE => Message::Close(payload),
+        _ => Message::Binary(payload),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use core::iter::from_fn;
+
+    use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
+    use tokio_tungstenite::tungstenite::protocol::frame::Frame as Theirs;
+    use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketContext};
+    use tokio_tungstenite::tungstenite::{self, Error};
+
+    use super::*;
+
+    const CONTINUE: OpCode = OpCode::Data(Data::Continue);
+
+    fn masked(opcode: OpCode, is_final: bool, payload: &[u8]) -> Vec<u8> {
+        let header = FrameHeader {
+            opcode,
+            is_final,
+            mask: Some([1, 2, 3, 4]),
+            ..FrameHeader::default()
+        };
+        let mut bytes = Vec::new();
+        let frame = Theirs::from_payload(header, Bytes::copy_from_slice(payload));
+        frame.format(&mut bytes).unwrap();
+        bytes
+    }
+
+    fn inbox_of(frames: &[Vec<u8>]) -> Inbox {
+        Inbox {
+            bytes: frames.concat()[..].into(),
+            fragments: None,
+        }
+    }
+
+    /// The messages that the library's own socket reads, and whether it then finds a violation.
+    fn read_by_library(bytes: Vec<u8>) -> (Vec<Message>, bool) {
+        let mut context = WebSocketContext::from_partially_read(bytes, Role::Server, None);
+        let mut messages = Vec::new();
+        loop {
+            messages.push(match context.read(&mut std::io::empty()) {
+                Ok(tungstenite::Message::Text(text)) => Message::Text(text),
+                Ok(tungstenite::Message::Binary(bytes)) => Message::Binary(bytes),
+                Ok(tungstenite::Message::Ping(bytes)) => Message::Ping(bytes),
+                Ok(_) => Message::Pong,
+                Err(error) => {
+                    use tungstenite::error::ProtocolError::ResetWithoutClosingHandshake as End;
+                    return (messages, !matches!(error, Error::Protocol(End)));
+                }
+            });
+        }
+    }
+
+    proptest! {
+        #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), ..Config::default() })]
+
+        #[test]
+        fn frames_are_read_as_the_library_reads_them(
+            frames in prop::collection::vec(
+                (prop::sample::select(&[TEXT, BINARY, CONTINUE, CONTINUE, PING, PONG][..]),
+                 prop::bool::weighted(0.8), "[a-z한]{0,70}"),
+                0..6,
+            ),
+            piece in 1..200_usize,
+        ) {
+            let frame = |(opcode, is_final, text): &(_, _, String)| {
+                masked(*opcode, *is_final, text.as_bytes())
+            };
+            let bytes: Vec<u8> = frames.iter().flat_map(frame).collect();
+            let (mut inbox, mut messages) = (Inbox::default(), Vec::new());
+            let read = bytes.chunks(piece).try_for_each(|piece| {
+                inbox.bytes.extend_from_slice(piece);
+                while let Some(message) = inbox.next(usize::MAX)? {
+                    messages.push(message);
+                }
+                inbox.shrink();
+                Ok::<_, Violation>(())
+            });
+            prop_assert_eq!((messages, read.is_err()), read_by_library(bytes));
+        }
+    }
+
+    #[test]
+    fn invalid_frames_are_refused() {
+        let mut unmasked = Vec::new();
+        push(&mut unmasked, TEXT, b"a");
+        let mut compressed = masked(TEXT, true, b"a");
+        compressed[0] |= 0x40;
+        let mut unknown = masked(TEXT, true, b"a");
+        unknown[0] = 0x83;
+        for frame in [unmasked, compressed, unknown, masked(TEXT, true, b"\xff")] {
+            assert!(inbox_of(&[frame]).next(100).is_err());
+        }
+    }
+
+    #[test]
+    fn fragments_count_together_before_their_bytes_arrive() {
+        let last = masked(CONTINUE, true, &[0; 60]);
+        let mut inbox = inbox_of(&[masked(BINARY, false, &[0; 60]), last[..6].into()]);
+        assert_eq!(inbox.next(100), Ok(None));
+        assert_eq!((inbox.announced().length, inbox.missing()), (120, 60));
+        inbox.bytes.extend_from_slice(&last[6..]);
+        assert_eq!(inbox.next(100), Ok(None));
+        assert_eq!(
+            inbox.next(120),
+            Ok(Some(Message::Binary(vec![0; 120].into())))
+        );
+    }
+
+    #[test]
+    fn pings_are_taken_from_between_other_frames() {
+        let [a, b] = [b"a", b"b"].map(|text| masked(TEXT, true, text));
+        let mut inbox = inbox_of(&[a, masked(PING, true, b"p"), b, masked(PONG, true, b"")]);
+        let pings: Vec<_> = from_fn(|| inbox.next_ping().unwrap()).collect();
+        assert_eq!(pings, [Message::Ping("p".into()), Message::Pong]);
+        let texts: Vec<_> = from_fn(|| inbox.next(9).unwrap()).collect();
+        assert_eq!(texts, ["a", "b"].map(|text| Message::Text(text.into())));
+    }
+}

@@ -1,0 +1,302 @@
+//! What clients of both protocols can make a member hold, under the smallest memory budget.
+
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+use std::sync::Mutex;
+use std::thread::scope;
+
+use otterkeeper_rig::wire::read_frame;
+use otterkeeper_tests::process::{http, metric};
+use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
+use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+
+use super::*;
+
+/// That makes an allowance of 4 MiB.
+const BUDGET: &str = "--memory-bytes=128MiB";
+const LARGE: usize = 900_000;
+const SLOW_READERS: &str = r#"connections_closed_total{reason="replies_not_taken"}"#;
+const STALLED_REQUESTS: &str = r#"connections_closed_total{reason="request_not_finished"}"#;
+const WAITING: &str = "connections_waiting_for_memory";
+const CONNECT: &str = r#"{"id":1,"op":"connect","timeout_ms":40000}"#;
+
+/// A member with a large znode `/a`, and the client that made it.
+fn start(flags: &[&str]) -> (Cluster, Client) {
+    let cluster = Cluster::start_with(1, &[&[BUDGET], flags].concat());
+    let mut owner = Client::new(&cluster.member(0).zk);
+    owner.done(op::CREATE, &create("/a", Some(&[b'x'; LARGE]), OPEN, 0));
+    (cluster, owner)
+}
+
+/// A small receive buffer leaves a backlog at the server, as a real link does.
+fn narrow(address: &str) -> TcpStream {
+    let runtime = Builder::new_current_thread().enable_io().build().unwrap();
+    let stream = runtime.block_on(async {
+        let socket = TcpSocket::new_v4()?;
+        socket.set_recv_buffer_size(32 << 10)?;
+        socket.connect(address.parse().unwrap()).await?.into_std()
+    });
+    let stream = stream.unwrap();
+    stream.set_nonblocking(false).unwrap();
+    let limit = Duration::from_secs(120);
+    stream.set_read_timeout(Some(limit)).unwrap();
+    stream
+}
+
+/// A connection whose reads share a link of 4 MB/s.
+struct Throttled<'a>(TcpStream, &'a Mutex<()>);
+
+impl Read for Throttled<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.0.read(buffer)?;
+        let _link = self.1.lock().unwrap();
+        sleep(Duration::from_micros(length as u64 / 4));
+        Ok(length)
+    }
+}
+
+impl Write for Throttled<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn upgrade<S: Read + Write>(stream: S, address: &str) -> WebSocket<S> {
+    let upgraded = tungstenite::client(format!("ws://{address}/ws"), stream);
+    upgraded.map_err(|error| error.to_string()).unwrap().0
+}
+
+fn web_session<S: Read + Write>(stream: S, address: &str) -> WebSocket<S> {
+    let mut socket = upgrade(stream, address);
+    assert!(ask_web(&mut socket, CONNECT).contains("connected"));
+    socket
+}
+
+fn next_text<S: Read + Write>(socket: &mut WebSocket<S>) -> String {
+    loop {
+        match socket.read().unwrap() {
+            Message::Ping(_) => {}
+            other => return other.into_text().unwrap().to_string(),
+        }
+    }
+}
+
+fn ask_web<S: Read + Write>(socket: &mut WebSocket<S>, request: &str) -> String {
+    socket.send(request.into()).unwrap();
+    next_text(socket)
+}
+
+fn get(xid: i32) -> Vec<u8> {
+    Jute::request(xid, op::GET_DATA, &quietly("/a").0).framed()
+}
+
+fn set(bytes: usize) -> Jute {
+    let path = Jute::default().text(b"/a");
+    path.buffer(Some(&vec![b'y'; bytes])).int(-1)
+}
+
+fn web_set(bytes: usize) -> String {
+    let data = "y".repeat(bytes);
+    format!(r#"{{"id":3,"op":"set","path":"/a","data":"{data}"}}"#)
+}
+
+/// Clients that ask for `/a` and read nothing.
+fn stalled_readers(cluster: &Cluster, count: usize) -> Vec<Client> {
+    let zk = &cluster.member(0).zk;
+    let stall = |_| {
+        let mut client = Client::over(Wire::over(narrow(zk), zk).unwrap(), 40_000);
+        client.wire.send(&get(1));
+        client
+    };
+    (0..count).map(stall).collect()
+}
+
+#[test]
+fn a_herd_on_a_slow_link_loses_nobody() {
+    let (cluster, _) = start(&[]);
+    let (member, link) = (cluster.member(0), &Mutex::new(()));
+    scope(|scope| {
+        for _ in 0..14 {
+            scope.spawn(|| {
+                let mut stream = Throttled(narrow(&member.zk), link);
+                let requests = [hello(40_000, 0, &[0; 16]).framed(), get(1)];
+                stream.write_all(&requests.concat()).unwrap();
+                read_frame(&mut stream).unwrap();
+                assert!(read_frame(&mut stream).unwrap().len() > LARGE);
+            });
+            scope.spawn(|| {
+                let mut socket = web_session(Throttled(narrow(&member.http), link), &member.http);
+                let reply = ask_web(&mut socket, r#"{"id":2,"op":"get","path":"/a"}"#);
+                assert!(reply.len() > LARGE);
+            });
+        }
+        let waiting = || metric(&member.http, WAITING);
+        wait_until("reads wait", waiting, |it| *it >= Some(10));
+        let unsent = metric(&member.http, r#"connection_bytes{kind="unsent"}"#);
+        assert!(unsent.unwrap() <= 4 << 20);
+    });
+    assert_eq!(metric(&member.http, SLOW_READERS), Some(0));
+}
+
+#[test]
+fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
+    let (cluster, mut owner) = start(&[]);
+    let member = cluster.member(0);
+    let mut socket = web_session(narrow(&member.http), &member.http);
+    let _stalled = stalled_readers(&cluster, 10);
+    let waiting = || metric(&member.http, WAITING);
+    wait_until("reads wait", waiting, |it| it.is_some_and(|it| it > 0));
+
+    let exists = Jute::request(2, op::EXISTS, &quietly("/a").0).framed();
+    let ping = Jute::request(-2, op::PING, &[]).framed();
+    owner.wire.send(&[get(1), exists, ping].concat());
+    for request in [
+        r#"{"id":2,"op":"get","path":"/a"}"#.into(),
+        r#"{"id":3,"op":"ping"}"#.into(),
+        Message::Ping("p".into()),
+    ] {
+        socket.write(request).unwrap();
+    }
+    socket.flush().unwrap();
+    let xids = [op::PING, op::GET_DATA, op::EXISTS].map(|op| owner.answer(op).xid);
+    assert_eq!(xids, [-2, 1, 2]);
+    assert_eq!(socket.read().unwrap(), Message::Pong("p".into()));
+    assert!(next_text(&mut socket).starts_with(r#"{"id":2,"ok""#));
+    assert!(next_text(&mut socket).starts_with(r#"{"id":3,"ok""#));
+
+    // Stalled readers have made room, and keep their sessions.
+    assert!(metric(&member.http, SLOW_READERS) > Some(0));
+    assert_eq!(metric(&member.http, "sessions"), Some(12));
+}
+
+#[test]
+fn stalled_requests_are_limited_and_make_room_for_others() {
+    const EACH: usize = 15;
+    let (cluster, mut owner) = start(&[]);
+    let member = cluster.member(0);
+    let request = Jute::request(1, op::SET_DATA, &set(LARGE).0).framed();
+    let mut frame = vec![0x81, 0xff];
+    frame.extend((LARGE as u64).to_be_bytes());
+    frame.resize(LARGE, 0);
+    let mut streams = Vec::new();
+    for _ in 0..EACH {
+        let mut stream = narrow(&member.zk);
+        let hello = hello(40_000, 0, &[0; 16]).framed();
+        stream.write_all(&hello).unwrap();
+        read_frame(&stream).unwrap();
+        streams.push((stream, &request[..LARGE]));
+        let socket = web_session(narrow(&member.http), &member.http);
+        streams.push((socket.into_inner(), &frame[..]));
+    }
+    for (stream, most) in &mut streams {
+        // The server may not read it all, and the kernel then takes what it can.
+        stream.set_nonblocking(true).unwrap();
+        let _ = stream.write_all(most);
+    }
+    let waiting = || metric(&member.http, WAITING);
+    wait_until("requests wait", waiting, |it| *it >= Some(EACH as u64));
+    let unfinished = metric(&member.http, r#"connection_bytes{kind="unfinished"}"#);
+    assert!(unfinished.unwrap() <= 6 << 20);
+
+    owner.done(op::SET_DATA, &set(LARGE));
+    let mut socket = web_session(narrow(&member.http), &member.http);
+    assert!(ask_web(&mut socket, &web_set(LARGE)).contains(r#""ok""#));
+    assert!(metric(&member.http, STALLED_REQUESTS) > Some(0));
+}
+
+#[test]
+fn requests_above_the_allowance_finish_side_by_side() {
+    const HUGE: usize = 6 << 20;
+    let (cluster, _) = start(&["--request-bytes=8000000"]);
+    let member = cluster.member(0);
+    scope(|scope| {
+        for _ in 0..2 {
+            scope.spawn(|| Client::new(&member.zk).done(op::SET_DATA, &set(HUGE)));
+            scope.spawn(|| {
+                let mut socket = web_session(narrow(&member.http), &member.http);
+                let request = web_set(HUGE);
+                let (start, end) = request.split_at(HUGE / 2);
+                for (part, kind) in [(start, Data::Text), (end, Data::Continue)] {
+                    let is_final = kind == Data::Continue;
+                    let frame = Frame::message(part.to_owned(), OpCode::Data(kind), is_final);
+                    socket.send(Message::Frame(frame)).unwrap();
+                }
+                assert!(next_text(&mut socket).contains(r#""ok""#));
+            });
+        }
+    });
+}
+
+#[test]
+fn requests_are_short_until_a_client_has_a_session_and_has_logged_in() {
+    let cluster = Cluster::start_with(1, &["--enforce-auth=digest"]);
+    let member = cluster.member(0);
+    // The length alone is enough.
+    let mut stranger = Wire::open(&member.zk).unwrap();
+    stranger.send(&4_097_i32.to_be_bytes());
+    assert_eq!(stranger.frame(), None);
+    let mut anonymous = Client::new(&member.zk);
+    anonymous.wire.send(&131_073_i32.to_be_bytes());
+    assert_eq!(anonymous.wire.frame(), None);
+    let stranger = upgrade(narrow(&member.http), &member.http);
+    let anonymous = web_session(narrow(&member.http), &member.http);
+    for (mut socket, length, why) in [
+        (stranger, 4_097_u64, "before a session is open is 4096"),
+        (anonymous, 131_073, "before a login is 131072"),
+    ] {
+        let header = [&[0x81, 0xff], &length.to_be_bytes()[..], &[0; 4]].concat();
+        socket.get_mut().write_all(&header).unwrap();
+        let Ok(Message::Close(Some(close))) = socket.read() else {
+            panic!("no close frame");
+        };
+        assert!(close.code == CloseCode::Size && close.reason.ends_with(why));
+    }
+    let name = r#"connections_closed_total{reason="request_too_long"}"#;
+    let closed = || metric(&member.http, name);
+    wait_until("all four are counted", closed, |it| *it == Some(4));
+
+    // A client need not wait for the replies to its first requests.
+    let login = Jute::default().int(0).text(b"digest").text(b"a:b");
+    let large = create("/a", Some(&[0; LARGE]), OPEN, 0);
+    let mut wire = Wire::open(&member.zk).unwrap();
+    let requests = [
+        hello(40_000, 0, &[0; 16]),
+        Jute::request(-4, 100, &login.0),
+        Jute::request(1, op::CREATE, &large.0),
+    ];
+    wire.send(&requests.map(|request| request.framed()).concat());
+    let replies = [(); 3].map(|()| wire.frame().unwrap());
+    assert_eq!(Answer::read(op::CREATE, &replies[2]).error, 0);
+    let mut socket = upgrade(narrow(&member.http), &member.http);
+    let login = r#"{"id":2,"op":"auth","scheme":"digest","proof":"a:b"}"#;
+    for request in [CONNECT, login, &web_set(LARGE)] {
+        socket.write(request.into()).unwrap();
+    }
+    socket.flush().unwrap();
+    for _ in 0..3 {
+        let reply = next_text(&mut socket);
+        assert!(reply.contains(r#""ok""#), "{reply}");
+    }
+}
+
+#[test]
+fn idle_connections_count_towards_the_warning() {
+    let (cluster, mut owner) = start(&[]);
+    let member = cluster.member(0);
+    // The warning starts at 80 % of 16 MiB. This leaves 1.5 MB.
+    for number in 0..11 {
+        let filler = create(&format!("/{number}"), Some(&[0; 1_000_000]), OPEN, 0);
+        owner.done(op::CREATE, &filler);
+    }
+    let status = || http(&member.http, "GET", "/api/v1/status").unwrap().1;
+    assert!(!status().contains("tree_nearly_full"));
+    let idle: Vec<Client> = (0..450).map(|_| Client::new(&member.zk)).collect();
+    assert!(status().contains("451 connections"), "{}", status());
+    drop(idle);
+    wait_until("it ends", status, |it| !it.contains("tree_nearly_full"));
+}
