@@ -1,6 +1,7 @@
 //! The core in virtual time, without processes: stories, random clusters, planted bugs, fuzzing and memory use.
 
 mod allocations;
+mod decoder_memory;
 mod explore;
 mod export;
 mod find;

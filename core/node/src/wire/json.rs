@@ -36,11 +36,13 @@ use crate::request::{
 
 mod answer;
 mod explain;
+mod long_reply;
+mod ops;
 mod shape;
 
 use answer::{outcome, read_outcome};
 use shape::{
-    Bye, Consistency, Data, Decimal, EventName, Fields, Kind, Mode, Outcome, Replaced, Secret,
+    Bye, Consistency, Data, Decimal, EventName, Fields, Kind, Mode, Ops, Outcome, Replaced, Secret,
     ServerText, Verb, WatchPaths,
 };
 
@@ -48,6 +50,8 @@ use shape::{
 const DEFAULT_TIMEOUT_MS: u32 = 30_000;
 /// The length of a page for a client that does not name one.
 const DEFAULT_PAGE: u32 = 100;
+/// How much of each end remains of a long error message, which quotes the request.
+const QUOTED_BYTES: usize = 1 << 10;
 
 /// The error of a text that is not a valid request.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -86,7 +90,7 @@ pub fn decode_request(text: &str) -> Result<(u64, Request), JsonError> {
 pub fn decode_resuming(text: &str) -> Result<(u64, Request, Option<u32>), JsonError> {
     let fields: Fields = serde_json::from_str(text).map_err(|error| JsonError {
         id: id_of(text),
-        message: error.to_string(),
+        message: shorten(error.to_string()),
     })?;
     let id = fields.id;
     let refuse = |message| JsonError { id, message };
@@ -120,7 +124,7 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             ..read_fields(read)
         },
         Request::MultiRead(reads) => Fields {
-            ops: Some(reads.iter().map(read_fields).collect()),
+            ops: Some(Ops::new(Vec::new(), reads.clone())),
             ..fields_of(Verb::MultiRead)
         },
         Request::List(list) => Fields {
@@ -217,7 +221,7 @@ pub fn encode_owned_reply(id: u64, reply: Reply) -> String {
 
 fn write_reply(id: u64, zxid: Index, result: Outcome) -> String {
     let zxid = result.ok.is_some().then_some(Decimal(zxid.0));
-    write(&ServerText {
+    long_reply::write(ServerText {
         id: Some(id),
         result,
         zxid,
@@ -352,13 +356,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
         Verb::Check => return Err("check is allowed only inside a multi".into()),
         Verb::Multi => {
             let ops = fields.ops.take().ok_or("multi needs ops")?;
-            let ops = ops.into_iter().map(|mut fields| {
-                let op = op(&mut fields)?;
-                nothing_left(&fields)?;
-                Ok(op)
-            });
-            let ops = ops.collect::<Result<_, String>>()?;
-            numbered(&mut fields, Change::All(ops))
+            numbered(&mut fields, Change::All(ops.writes?))
         }
         Verb::Get
         | Verb::Exists
@@ -375,12 +373,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
         }
         Verb::MultiRead => {
             let ops = fields.ops.take().ok_or("multi_read needs ops")?;
-            let reads = ops.into_iter().map(|mut fields| {
-                let read = read(&mut fields)?;
-                nothing_left(&fields)?;
-                Ok(read)
-            });
-            Request::MultiRead(reads.collect::<Result<_, String>>()?)
+            Request::MultiRead(ops.reads?)
         }
         Verb::List => Request::List(List {
             path: path(&mut fields)?,
@@ -450,7 +443,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
         Verb::Close => Request::Close,
     };
     fields.id = None;
-    nothing_left(&fields)?;
+    nothing_left(&mut fields)?;
     Ok(request)
 }
 
@@ -543,15 +536,24 @@ fn version(fields: &mut Fields) -> i32 {
     fields.version.take().unwrap_or(-1)
 }
 
-fn nothing_left(fields: &Fields) -> Result<(), String> {
-    let left = Fields {
-        op: None,
-        ..fields.clone()
-    };
-    if left == Fields::default() {
-        return Ok(());
+fn nothing_left(fields: &mut Fields) -> Result<(), String> {
+    let op = fields.op.take();
+    let left = (*fields != Fields::default()).then(|| write(fields));
+    fields.op = op;
+    match left {
+        Some(left) => Err(format!("this op does not take {}", shorten(left))),
+        None => Ok(()),
     }
-    Err(format!("this op does not take {}", write(&left)))
+}
+
+/// Cuts the middle out of a long text.
+fn shorten(text: String) -> String {
+    if text.len() <= 3 * QUOTED_BYTES {
+        return text;
+    }
+    let head = text.floor_char_boundary(QUOTED_BYTES);
+    let tail = text.floor_char_boundary(text.len() - QUOTED_BYTES);
+    format!("{}...{}", &text[..head], &text[tail..])
 }
 
 fn fields_of(verb: Verb) -> Fields {
@@ -577,7 +579,7 @@ fn change_fields(change: &Change) -> Fields {
 
 fn multi_fields(ops: &[Op]) -> Fields {
     Fields {
-        ops: Some(ops.iter().map(op_fields).collect()),
+        ops: Some(Ops::new(ops.to_vec(), Vec::new())),
         ..fields_of(Verb::Multi)
     }
 }

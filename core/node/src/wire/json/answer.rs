@@ -84,12 +84,19 @@ pub(super) fn outcome(result: &Result<Response, Error>) -> Outcome {
 
 /// Like [`outcome`], but without a copy of a list's names.
 pub(super) fn owned_outcome(result: Result<Response, Error>) -> Outcome {
-    let Ok(Response::Children { names, stat }) = result else {
-        return outcome(&result);
+    let good = match result {
+        Ok(Response::Children { names, stat }) => Success::Children {
+            names,
+            stat: (&stat).into(),
+        },
+        Ok(Response::Paths(paths)) => Success::Paths { paths },
+        Ok(Response::Multi(results)) => Success::Multi {
+            results: results.into_iter().map(owned_outcome).collect(),
+        },
+        result => return outcome(&result),
     };
-    let stat = (&stat).into();
     Outcome {
-        ok: Some(Success::Children { names, stat }),
+        ok: Some(good),
         ..Outcome::default()
     }
 }

@@ -1,19 +1,19 @@
 //! The JSON texts as types of their own, so that the names in the text do not depend on the names in the
 //! program.
 
-use alloc::collections::BTreeMap;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
-use core::str;
+use core::{fmt, str};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
-use serde::de::{Error as _, IgnoredAny};
+use serde::de::{self, DeserializeSeed, Error as _, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::request::{
-    Acl, ChangeKind, CloseReason, CreateMode, EventKind, Identity, Stat, WatchCursor, WatchKind,
+    Acl, ChangeKind, CloseReason, CreateMode, EventKind, Identity, Op, Read, Stat, WatchCursor,
+    WatchKind,
 };
 
 /// A request. The operation decides which other fields are allowed.
@@ -69,7 +69,7 @@ pub(super) struct Fields {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) last_zxid: Option<Decimal>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) ops: Option<Vec<Self>>,
+    pub(super) ops: Option<Ops>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) after: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -86,6 +86,16 @@ pub(super) struct Fields {
     pub(super) watches: Option<WatchPaths>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) since: Option<Cursor>,
+}
+
+/// The operations of a request. Its `op` may come after them, so they are read both ways. The first
+/// one rules out at least one way.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Ops {
+    /// The operations of a multi, or why they are invalid in one.
+    pub(super) writes: Result<Vec<Op>, String>,
+    /// The same for a multi-read.
+    pub(super) reads: Result<Vec<Read>, String>,
 }
 
 /// A cursor or a zxid, as a string.
@@ -527,40 +537,92 @@ pub(super) struct Data(pub(super) Bytes);
 
 impl Serialize for Data {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let (key, text) = match str::from_utf8(&self.0) {
-            Ok(text) => ("text", text.to_string()),
-            Err(_) => ("base64", BASE64.encode(&self.0)),
-        };
-        to.collect_map([(key, text)])
+        match str::from_utf8(&self.0) {
+            Ok(text) => to.collect_map([("text", text)]),
+            Err(_) => to.collect_map([("base64", BASE64.encode(&self.0))]),
+        }
     }
 }
 
 impl<'de> Deserialize<'de> for Data {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        #[derive(Deserialize)]
-        #[serde(untagged)]
-        enum Form {
-            Plain(String),
-            Named(BTreeMap<String, String>),
-            Other(IgnoredAny),
-        }
-        let mut fields = match Form::deserialize(from)? {
-            Form::Plain(text) => return Ok(Self(text.into_bytes().into())),
-            Form::Named(fields) => fields,
-            Form::Other(_) => BTreeMap::new(),
+        from.deserialize_any(DataForms { is_inner: false })
+    }
+}
+
+/// Reads data, and refuses any other value at its first token. An untagged enum would buffer it.
+struct DataForms {
+    /// Whether this is the value of `text` or `base64`, which must be a string.
+    is_inner: bool,
+}
+
+impl DataForms {
+    fn refuse<E: de::Error>() -> Result<Data, E> {
+        Err(E::custom(
+            r#"data must be "..", {"text": ".."}, {"base64": ".."} or null"#,
+        ))
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for DataForms {
+    type Value = Data;
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Data, D::Error> {
+        from.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for DataForms {
+    type Value = Data;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("data as a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Data, E> {
+        Ok(Data(Bytes::copy_from_slice(text.as_bytes())))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Data, A::Error> {
+        let form = match map.next_key::<String>()? {
+            Some(form) if !self.is_inner && (form == "text" || form == "base64") => form,
+            _ => return Self::refuse(),
         };
-        match (fields.len(), fields.pop_first()) {
-            (1, Some((key, text))) if key == "text" => Ok(Self(text.into_bytes().into())),
-            (1, Some((key, text))) if key == "base64" => {
-                let bytes = BASE64
-                    .decode(text)
-                    .map_err(|_| D::Error::custom("data is not valid base64"));
-                Ok(Self(bytes?.into()))
+        let mut value = map.next_value_seed(Self { is_inner: true })?;
+        // If the key is repeated, its last value counts.
+        while let Some(key) = map.next_key::<String>()? {
+            if key != form {
+                return Self::refuse();
             }
-            _ => Err(D::Error::custom(
-                "data must be \"..\", {\"text\": \"..\"}, {\"base64\": \"..\"} or null",
-            )),
+            value = map.next_value_seed(Self { is_inner: true })?;
         }
+        if form == "text" {
+            return Ok(value);
+        }
+        match BASE64.decode(value.0) {
+            Ok(bytes) => Ok(Data(bytes.into())),
+            Err(_) => Err(A::Error::custom("data is not valid base64")),
+        }
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, _: A) -> Result<Data, A::Error> {
+        Self::refuse()
+    }
+
+    fn visit_unit<E: de::Error>(self) -> Result<Data, E> {
+        Self::refuse()
+    }
+
+    fn visit_bool<E: de::Error>(self, _: bool) -> Result<Data, E> {
+        Self::refuse()
+    }
+
+    fn visit_i64<E: de::Error>(self, _: i64) -> Result<Data, E> {
+        Self::refuse()
+    }
+
+    fn visit_u64<E: de::Error>(self, _: u64) -> Result<Data, E> {
+        Self::refuse()
     }
 }
 

@@ -352,11 +352,41 @@ fn refused_requests() {
         Some(7),
         "can contain only create",
     );
-    check(
-        r#"{"id":7,"op":"set","path":"/a","data":7}"#,
-        Some(7),
-        "data must be",
+    let (get, delete) = (
+        r#"{"op":"get","path":"/a"}"#,
+        r#"{"op":"delete","path":"/a"}"#,
     );
+    for (op, ops, part) in [
+        ("multi", [delete, get, "7"], "can contain only create"),
+        ("multi", [delete, r#"{"op":"set"}"#, get], "needs a path"),
+        ("multi_read", [get, delete, get], "can contain only get"),
+        (
+            "multi_read",
+            [get, get, r#"{"op":"get","path":"/a","id":1}"#],
+            r#"not take {"id":1}"#,
+        ),
+        ("ping", [get, get, get], r#"not take {"ops":[{"op":"get""#),
+    ] {
+        let text = format!(r#"{{"ops":[{}],"op":"{op}","id":7}}"#, ops.join(","));
+        check(&text, Some(7), part);
+    }
+    for data in [
+        "7",
+        "-7",
+        "true",
+        "[]",
+        "{}",
+        r#"{"hex":"00"}"#,
+        r#"{"text":null}"#,
+        r#"{"text":{"text":"a"}}"#,
+        r#"{"text":"a","base64":""}"#,
+    ] {
+        let text = format!(r#"{{"op":"set","path":"/a","data":{data},"id":7}}"#);
+        check(&text, Some(7), "data must be");
+    }
+    let long = format!(r#"{{"id":7,"op":"{}"}}"#, "ä".repeat(10_000));
+    check(&long, Some(7), "ä`, expected one of `connect`");
+    assert!(decode_request(&long).unwrap_err().message.len() < 3_000);
     check(
         r#"{"id":7,"op":"set","path":"/a","data":{"base64":"?"}}"#,
         Some(7),

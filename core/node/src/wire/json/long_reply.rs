@@ -1,0 +1,219 @@
+//! Writes a long reply into a buffer of exactly its length. A growing one would need up to three
+//! times the memory, and without `std`, `serde_json` cannot write into ours.
+//!
+//! So `serde_json` writes the reply without its data and names, and these are then filled in.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::{mem, str};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
+
+use super::shape::{Outcome, ServerText, Success};
+
+/// Data and names up to this size are not worth the second pass.
+const SHORT_BYTES: usize = 64 << 10;
+/// Data is encoded in pieces of this size. As a multiple of 3, it needs no padding in base64.
+const PIECE_BYTES: usize = 3 << 12;
+
+/// A part of a reply that can be long.
+enum Part<D, N> {
+    Data(D),
+    /// A list, and how it appears in the text while it is empty.
+    Names(N, &'static str),
+}
+
+pub(super) fn write(mut reply: ServerText) -> String {
+    let mut bytes = 0;
+    visit(&mut reply.result, &mut |part| match part {
+        Part::Data(data) => bytes += data.len(),
+        Part::Names(names, _) => bytes += names.iter().map(|name| name.len() + 3).sum::<usize>(),
+    });
+    if bytes <= SHORT_BYTES {
+        return super::write(&reply);
+    }
+
+    let mut parts = Vec::new();
+    visit(&mut reply.result, &mut |part| {
+        parts.push(match part {
+            Part::Data(data) => Part::Data(mem::take(data)),
+            Part::Names(names, empty) => Part::Names(mem::take(names), empty),
+        });
+    });
+    let outline = super::write(&reply);
+    drop(reply);
+    let mut length = Length(0);
+    fill(&outline, &parts, &mut length);
+    let mut text = String::with_capacity(length.0);
+    fill(&outline, &parts, &mut text);
+    text
+}
+
+/// Visits all data and all lists of names, in the order of the text.
+fn visit(outcome: &mut Outcome, each: &mut impl FnMut(Part<&mut Bytes, &mut Vec<String>>)) {
+    match &mut outcome.ok {
+        Some(Success::Data {
+            data: Some(data), ..
+        }) => each(Part::Data(&mut data.0)),
+        Some(Success::Page { znodes, .. }) => {
+            for data in znodes.iter_mut().filter_map(|child| child.data.as_mut()) {
+                each(Part::Data(&mut data.0));
+            }
+        }
+        Some(Success::Children { names, .. }) => each(Part::Names(names, r#""names":[]"#)),
+        Some(Success::Paths { paths }) => each(Part::Names(paths, r#""paths":[]"#)),
+        Some(Success::Multi { results }) => {
+            for result in results {
+                visit(result, each);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Puts the parts where the outline has empty ones. No string can look like those, because its
+/// quotes are escaped.
+fn fill(mut outline: &str, parts: &[Part<Bytes, Vec<String>>], out: &mut impl Output) {
+    for part in parts {
+        let empty = match part {
+            Part::Data(_) => r#"{"text":""}"#,
+            Part::Names(_, empty) => empty,
+        };
+        let (before, after) = outline.split_once(empty).expect("each part left a gap");
+        out.raw(before);
+        outline = after;
+        match part {
+            Part::Data(data) => {
+                if let Ok(text) = str::from_utf8(data) {
+                    out.raw(r#"{"text":""#);
+                    out.escaped(text);
+                } else {
+                    out.raw(r#"{"base64":""#);
+                    out.base64(data);
+                }
+                out.raw(r#""}"#);
+            }
+            Part::Names(names, _) => {
+                out.raw(empty.trim_end_matches(']'));
+                for (index, name) in names.iter().enumerate() {
+                    out.raw(if index == 0 { "\"" } else { ",\"" });
+                    out.escaped(name);
+                    out.raw("\"");
+                }
+                out.raw("]");
+            }
+        }
+    }
+    out.raw(outline);
+}
+
+trait Output {
+    fn raw(&mut self, json: &str);
+    /// Appends the contents of a JSON string.
+    fn escaped(&mut self, text: &str);
+    fn base64(&mut self, bytes: &[u8]);
+}
+
+/// Counts the bytes instead of storing them.
+struct Length(usize);
+
+impl Output for Length {
+    fn raw(&mut self, json: &str) {
+        self.0 += json.len();
+    }
+
+    fn escaped(&mut self, text: &str) {
+        self.0 += escaped_length(text);
+    }
+
+    fn base64(&mut self, bytes: &[u8]) {
+        self.0 += bytes.len().div_ceil(3) * 4;
+    }
+}
+
+fn escaped_length(text: &str) -> usize {
+    let length = |byte| match byte {
+        b'"' | b'\\' | b'\x08' | b'\x0c' | b'\n' | b'\r' | b'\t' => 2,
+        ..b' ' => 6,
+        _ => 1,
+    };
+    text.bytes().map(length).sum()
+}
+
+impl Output for String {
+    fn raw(&mut self, json: &str) {
+        self.push_str(json);
+    }
+
+    fn escaped(&mut self, mut text: &str) {
+        // Most names need no escapes, and so no allocation.
+        if text.len() <= PIECE_BYTES && escaped_length(text) == text.len() {
+            return self.push_str(text);
+        }
+        while !text.is_empty() {
+            let end = text.floor_char_boundary(PIECE_BYTES);
+            let quoted = super::write(&&text[..end]);
+            self.push_str(&quoted[1..quoted.len() - 1]);
+            text = &text[end..];
+        }
+    }
+
+    fn base64(&mut self, bytes: &[u8]) {
+        for piece in bytes.chunks(PIECE_BYTES) {
+            BASE64.encode_string(piece, self);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::super::answer::outcome;
+    use super::*;
+    use crate::request::{Error, Listed, Response, Stat};
+
+    #[test]
+    fn a_long_reply_has_the_usual_text_and_no_spare_capacity() {
+        let stat = Stat::default();
+        let every_escape: String = ('\0'..='\u{100}').chain(['🦦']).collect();
+        let values = [
+            None,
+            Some(Bytes::new()),
+            Some(every_escape.repeat(500).into()),
+            Some("🦦a".repeat(PIECE_BYTES).into()),
+            Some(vec![0xff; 2 * PIECE_BYTES + 1].into()),
+        ];
+        let decoy = String::from(r#"{"text":""}"names":[]"paths":[]"#);
+        let names = vec![decoy.clone(), String::new(), "a".into(), every_escape];
+        let child = |data| Listed {
+            name: decoy.clone(),
+            stat,
+            data,
+        };
+        let page = Response::Page {
+            znodes: values.clone().map(child).into(),
+            stat,
+            more: true,
+        };
+        let mut results = vec![
+            Ok(Response::Synced { path: decoy }),
+            Ok(Response::Paths(Vec::new())),
+            Ok(Response::Paths(names.clone())),
+            Err(Error::NoNode),
+            Ok(Response::Children { names, stat }),
+        ];
+        results.extend(values.map(|data| Ok(Response::Data { data, stat })));
+        for response in [page, Response::Multi(results)] {
+            let reply = ServerText {
+                result: outcome(&Ok(response)),
+                ..ServerText::default()
+            };
+            let text = write(reply.clone());
+            assert!(text == serde_json::to_string(&reply).unwrap());
+            assert_eq!(text.capacity(), text.len());
+        }
+    }
+}
