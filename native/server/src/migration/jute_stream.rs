@@ -7,7 +7,7 @@ use adler2::Adler32;
 use crate::net::jute::Decode;
 
 /// Memory is set aside in such steps, so that a wrong length is noticed before it takes much.
-const STEP: usize = 1 << 20;
+const STEP: usize = 64 << 10;
 
 pub(super) struct Input<R> {
     from: R,

@@ -20,6 +20,7 @@ use otterkeeper_node::service::path;
 use super::jute_stream::{Input, malformed};
 use super::tree::{List, Tree, Znode};
 use crate::net::jute::{Decode as _, Write as _};
+use crate::storage::snapshots::file::MAX_EXPANSION;
 
 /// The number of the list that permits everything.
 const OPEN: i64 = -1;
@@ -215,6 +216,9 @@ impl<R: Read> Read for Snappy<R> {
             let mut block = Vec::new();
             let length = u64::from(u32::from_be_bytes(length));
             self.from.by_ref().take(length).read_to_end(&mut block)?;
+            if snap::raw::decompress_len(&block)? > block.len() * MAX_EXPANSION {
+                return Err(malformed("a Snappy block with an impossible length"));
+            }
             let block = snap::raw::Decoder::new().decompress_vec(&block)?;
             self.block = io::Cursor::new(block);
         }

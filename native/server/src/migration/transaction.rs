@@ -153,6 +153,10 @@ impl Change {
         let (mut all, mut has_failed) = (Vec::new(), false);
         for _ in 0..input.count()? {
             let kind = input.int()?;
+            // Each level of nesting would copy the rest, and use more of the stack.
+            if kind == 14 {
+                return Err(malformed("a multi inside a multi"));
+            }
             let bytes = input.buffer()?.unwrap_or_default();
             has_failed |= kind == -1;
             all.push(Self::read(kind, &mut Input::new(&bytes[..]), session)?);

@@ -28,7 +28,7 @@ const MAGIC: &[u8; 7] = b"OTTERSN";
 const PLAIN: u8 = b'1';
 const COMPRESSED: u8 = b'2';
 /// Snappy's longest copy turns 3 bytes into 64.
-const MAX_EXPANSION: usize = 22;
+pub(crate) const MAX_EXPANSION: usize = 22;
 /// Parts that are read ahead of their use.
 const READ_AHEAD: usize = 8;
 
