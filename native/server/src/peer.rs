@@ -11,12 +11,14 @@
 //! `admission` asks the lifecycle whether a peer may connect, and `credentials` tells members from
 //! others, if the settings give them something to prove. `roster` and `addresses` choose whom to
 //! dial, and where. `reports` and `question` carry what members say beside their nodes' messages.
+//! `memory` limits the queues, and counts what the connections hold.
 
 mod addresses;
 mod admission;
 mod contact;
 mod greeting;
 mod link;
+mod memory;
 mod question;
 mod reports;
 mod roster;
@@ -30,6 +32,7 @@ use std::rc::{Rc, Weak};
 use std::time::Instant;
 
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::flow::{Limits, is_bulk};
 #[doc(hidden)]
 pub use otterkeeper_node::lifecycle::KEEP_ONE_CLUSTER;
@@ -37,7 +40,7 @@ use otterkeeper_node::lifecycle::{Addresses, Input, Process, Uid};
 use otterkeeper_node::members::{Configuration, Member as Configured};
 use otterkeeper_node::wire::message::PeerMessage;
 use tokio::task::spawn_local;
-use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::Data;
 
 use self::addresses::Said;
 pub(crate) use self::addresses::own_address;
@@ -47,6 +50,7 @@ use self::question::{Answerer, Questions};
 pub(crate) use self::question::{NotAsked, Suspicion};
 use self::wire::compression::Compressor;
 pub(crate) use self::wire::credentials::{Channel, NONCE};
+use self::wire::held::Total;
 use self::wire::lane::{Lane, LaneKind};
 use self::wire::last_append::LastAppend;
 pub(crate) use self::wire::traffic::LinkView;
@@ -72,6 +76,8 @@ struct Shared {
     process: RefCell<Option<Process>>,
     warnings: Warnings,
     budget: Cell<Budget>,
+    least_queue_bytes: u64,
+    held: Total,
     is_warming_up: Cell<bool>,
     /// How connections to and from peers are protected.
     gate: Rc<Gate>,
@@ -123,11 +129,14 @@ impl Peers {
         let (settings, identity) = (started.life.settings(), &started.identity);
         let known = identity.contacts.iter().chain(&settings.listed);
         let listed = |id| settings.listed.get(id).map_or("", String::as_str);
+        let held = Total::default();
         let peers = known
             .filter(|(id, _)| **id != identity.node)
-            .map(|(id, address)| (*id, Peer::new(address, listed(id))))
+            .map(|(id, address)| (*id, Peer::new(address, listed(id), &held)))
             .collect();
         let said = Said::new(settings, identity);
+        // No setting of a server changes its windows.
+        let config = NodeConfig::new(identity.node, Vec::new());
         Self(Rc::new_cyclic(|network: &Weak<Shared>| Shared {
             life: Life::new(started, data, importer, network.clone()),
             said: RefCell::new(said),
@@ -135,6 +144,8 @@ impl Peers {
             process: RefCell::default(),
             warnings: Warnings::default(),
             budget: Cell::default(),
+            least_queue_bytes: memory::least_queue_bytes(&config),
+            held,
             is_warming_up: Cell::default(),
             gate,
             members: RefCell::default(),
@@ -252,7 +263,8 @@ impl Transport for Links {
             return false;
         }
         let plain = shared.encoded.encode(message);
-        let queued = lane.push(Frame::Binary(self.compressor.compress(message, plain)));
+        let bytes = self.compressor.compress(message, plain);
+        let queued = lane.push(Data::Binary, bytes, self.peers.queue_share());
         if !queued && let Some(hub) = shared.life.node() {
             hub.peer_lost(to);
         }
@@ -273,7 +285,7 @@ impl Transport for Links {
 }
 
 impl Peer {
-    fn new(address: &str, listed: &str) -> Rc<Self> {
+    fn new(address: &str, listed: &str, held: &Total) -> Rc<Self> {
         // No setting of a server changes these.
         let limits = Limits::default();
         Rc::new(Self {
@@ -288,7 +300,7 @@ impl Peer {
             suspicion: Cell::default(),
             traffic: Traffic::default(),
             questions: Questions::default(),
-            lanes: [limits.control_queue, limits.bulk_queue].map(Lane::new),
+            lanes: [limits.control_queue, limits.bulk_queue].map(|limit| Lane::new(limit, held)),
             replica: RefCell::default(),
             gone: Cell::new(false),
         })

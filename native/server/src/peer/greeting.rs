@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::Peers;
 use super::link::HANDSHAKE_LIMIT;
 use super::wire::credentials::End;
-use super::wire::handshake::{Handshake, Hello, receive_handshake, send_handshake};
+use super::wire::handshake::{Handshake, Hello, send_handshake};
 use super::wire::lane::LaneKind;
 use crate::driver::PeerProbe;
 use crate::storage::identity::Member;
@@ -60,8 +60,8 @@ impl Peers {
                 self.prove(&channel, End::Dials),
             );
             // If this fails, so does the next line.
-            send_handshake(&mut socket, &Handshake::Meet(hello)).await;
-            let hello = match receive_handshake(&mut socket).await {
+            send_handshake(&mut socket.writer, &Handshake::Meet(hello)).await;
+            let hello = match self.receive_handshake(&mut socket).await {
                 Some(Handshake::Hello(hello)) => hello,
                 Some(Handshake::Refused { sentence, .. }) => {
                     return Err(NoReply::Refused(sentence));

@@ -3,11 +3,10 @@
 
 use core::cell::Cell;
 use core::time::Duration;
+use std::io;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream::SplitStream;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::flow::MAX_MESSAGE_BYTES;
 use otterkeeper_node::lifecycle::{Input, Refusal};
@@ -18,25 +17,19 @@ use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::header::SEC_WEBSOCKET_KEY;
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 use super::addresses::Said;
 use super::wire::compression::decompress;
 use super::wire::credentials::{Channel, End, NONCE};
-use super::wire::handshake::{Handshake, Hello, receive_handshake, send_handshake};
-use super::wire::lane::LaneKind;
+use super::wire::frames::{READ_BYTES, Reader, Socket};
+use super::wire::handshake::{HANDSHAKE_BYTES, Handshake, Hello, read_handshake, send_handshake};
+use super::wire::lane::{Lane, LaneKind};
 use super::wire::pulse::Pulse;
 use super::{Peer, Peers};
 use crate::net::stream::Stream;
-
-/// Commands are copied out of a shorter message, because it shares the read buffer with others.
-const SHARED_BYTES: usize = 256 << 10;
-
-/// Size of the read buffer. The library fills the buffer with zeroes before each read, so a larger one costs
-/// more than it saves.
-const READ_BYTES: usize = 16 << 10;
 
 /// Limit on the time for a TCP connection and its handshake.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(2);
@@ -73,7 +66,7 @@ impl Peers {
         }
     }
 
-    /// Serves a connection that a peer has dialled.
+    /// Serves a connection that a peer has dialled, and from which nothing has been read.
     pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(self, socket: WebSocketStream<S>) {
         self.accept_on(Channel::default(), socket, || {}).await;
     }
@@ -83,10 +76,12 @@ impl Peers {
     pub(crate) async fn accept_on<S: AsyncRead + AsyncWrite + Unpin>(
         self,
         channel: Channel,
-        mut socket: WebSocketStream<S>,
+        socket: WebSocketStream<S>,
         on_admission: impl FnOnce(),
     ) {
-        let Ok(Some(handshake)) = timeout(HANDSHAKE_LIMIT, receive_handshake(&mut socket)).await
+        let mut socket = Socket::new(socket.into_inner(), Role::Server, &self.0.held);
+        let Ok(Some(handshake)) =
+            timeout(HANDSHAKE_LIMIT, self.receive_handshake(&mut socket)).await
         else {
             return;
         };
@@ -105,7 +100,7 @@ impl Peers {
                 }
                 let answer = self.hello(hello.from, "", hello.lane, proof);
                 // A server that misses the reply asks again.
-                let _ = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
+                let _ = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
                 return;
             }
             Handshake::Refused { .. } => return,
@@ -117,7 +112,7 @@ impl Peers {
                 on_admission();
                 let answer = self.hello(from, "", lane, proof);
                 let we_were_empty = answer.cluster.is_none();
-                let sent = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
+                let sent = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
                 // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
                 // learn of it.
                 let peer_was_empty = hello.cluster.is_none();
@@ -130,15 +125,33 @@ impl Peers {
         }
     }
 
+    pub(super) async fn receive_handshake<S: AsyncRead + Unpin>(
+        &self,
+        socket: &mut Socket<S>,
+    ) -> Option<Handshake> {
+        let handshake = read_handshake(&mut socket.reader).await;
+        if let Err(error) = &handshake
+            && error.kind() == io::ErrorKind::FileTooLarge
+        {
+            let why = format!("refused a handshake on /peer: {error}");
+            self.0.warnings.warn(&why);
+        }
+        handshake.ok()
+    }
+
     async fn refuse<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         from: NodeId,
         Refusal { sentence, r#final }: Refusal,
-        socket: &mut WebSocketStream<S>,
+        socket: &mut Socket<S>,
     ) {
         self.warn_of_refusal(from, &sentence);
         // A peer that misses this reply dials again.
-        let _ = send_handshake(socket, &Handshake::Refused { sentence, r#final }).await;
+        let _ = send_handshake(
+            &mut socket.writer,
+            &Handshake::Refused { sentence, r#final },
+        )
+        .await;
     }
 
     fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
@@ -212,7 +225,7 @@ impl Peers {
         to: NodeId,
         address: &str,
         lane: LaneKind,
-    ) -> Option<(Hello, WebSocketStream<Stream>)> {
+    ) -> Option<(Hello, Socket<Stream>)> {
         self.resolve(to, address).await.ok()?;
         timeout(HANDSHAKE_LIMIT, self.shake_hands(to, address, lane))
             .await
@@ -235,12 +248,12 @@ impl Peers {
         to: NodeId,
         address: &str,
         lane: LaneKind,
-    ) -> Option<(Hello, WebSocketStream<Stream>)> {
+    ) -> Option<(Hello, Socket<Stream>)> {
         let (mut socket, channel) = self.connect(to, address).await.ok()?;
         let proof = self.prove(&channel, End::Dials);
         let hello = Handshake::Hello(self.hello(to, "", lane, proof));
-        send_handshake(&mut socket, &hello).await?;
-        match receive_handshake(&mut socket).await? {
+        send_handshake(&mut socket.writer, &hello).await?;
+        match self.receive_handshake(&mut socket).await? {
             Handshake::Hello(hello) => match self
                 .recognise(&hello, &channel, End::Answers)
                 .and_then(|()| self.check(&hello))
@@ -271,7 +284,7 @@ impl Peers {
         &self,
         to: NodeId,
         address: &str,
-    ) -> Result<(WebSocketStream<Stream>, Channel), String> {
+    ) -> Result<(Socket<Stream>, Channel), String> {
         let gate = self.gate();
         let (stream, binding) = match gate.dial(address).await {
             Ok(connected) => connected,
@@ -293,6 +306,8 @@ impl Peers {
             Ok((socket, answer)) => {
                 let nonce = answer.headers().get(NONCE);
                 let nonce = nonce.map_or(&[][..], |nonce| nonce.as_bytes());
+                // The peer sends no frame before our handshake, so the library has buffered none.
+                let socket = Socket::new(socket.into_inner(), Role::Client, &self.0.held);
                 Ok((socket, Channel::dialled(&key, nonce, binding)))
             }
             Err(Error::Http(answer)) => {
@@ -320,15 +335,11 @@ impl Peers {
     }
 
     /// Carries messages both ways until the connection breaks or another one replaces it.
-    async fn carry<S: AsyncRead + AsyncWrite + Unpin>(
-        &self,
-        hello: &Hello,
-        socket: WebSocketStream<S>,
-    ) {
+    async fn carry<S: AsyncRead + AsyncWrite + Unpin>(&self, hello: &Hello, socket: Socket<S>) {
         let from = hello.from;
         // The peer may have been added by a configuration that this member's log does not hold yet.
         let peer = self.peer(from).unwrap_or_else(|| {
-            let peer = Peer::new("", "");
+            let peer = Peer::new("", "", &self.0.held);
             self.0.peers.borrow_mut().insert(from, Rc::clone(&peer));
             peer
         });
@@ -360,12 +371,13 @@ impl Peers {
             Some(hub) => Duration::from_micros(hub.with_view(|view| view.expected_stall()).0),
             None => Duration::ZERO,
         };
-        let (sink, stream) = socket.split();
         let received = Cell::new(true);
         tokio::select! {
             biased;
-            () = self.read((from, &peer), stream, || lane.link.get() == link, &received) => {}
-            () = lane.write(link, sink, (&received, &peer.traffic), ping, stall) => {}
+            // Otherwise, a connection whose peer reads nothing would keep its buffers for good.
+            () = lane.replaced(link) => {}
+            () = self.read((from, &peer), (lane, link), socket.reader, &received) => {}
+            _ = lane.write(link, socket.writer, (&received, &peer.traffic), ping, stall) => {}
         }
         if lane.link.get() == link {
             lane.up.set(false);
@@ -380,20 +392,17 @@ impl Peers {
         }
     }
 
-    async fn read<S>(
+    async fn read(
         &self,
         (from, peer): (NodeId, &Peer),
-        mut stream: SplitStream<WebSocketStream<S>>,
-        is_current: impl Fn() -> bool,
+        (lane, link): (&Lane, u64),
+        mut reader: Reader<impl AsyncRead + Unpin>,
         received: &Cell<bool>,
-    ) where
-        S: AsyncRead + AsyncWrite + Unpin,
-    {
+    ) {
         // What is left on a replaced connection may come from a replica that is no longer admitted.
-        while let Some(Ok(frame)) = stream.next().await
-            && is_current()
+        while let Ok(frame) = reader.next(MAX_MESSAGE_BYTES, || received.set(true)).await
+            && lane.link.get() == link
         {
-            received.set(true);
             if matches!(frame, Frame::Binary(_) | Frame::Text(_)) {
                 peer.traffic.count_received(frame.len());
             }
@@ -412,6 +421,7 @@ impl Peers {
                     if let Some(pulse) = Pulse::decode(&bytes) {
                         self.felt(from, &pulse);
                     }
+                    lane.answer_ping(bytes);
                 }
                 Frame::Pong(bytes) => peer.traffic.pong(&bytes),
                 Frame::Text(text) => self.hear(from, &text),
@@ -421,19 +431,16 @@ impl Peers {
     }
 }
 
-fn decode(received: Bytes) -> Result<PeerMessage, WireError> {
-    let bytes = decompress(received)?;
-    match bytes.len() {
-        ..SHARED_BYTES => wire::decode_peer_message(&bytes),
-        _ => wire::decode_peer_message_shared(&bytes),
-    }
+pub(super) fn decode(received: Bytes) -> Result<PeerMessage, WireError> {
+    wire::decode_peer_message_shared(&decompress(received)?)
 }
 
-/// Limits of the WebSocket connections between members.
+/// Limits of a new WebSocket connection between members. [`Peers`] raises them once it has admitted
+/// the peer.
 #[must_use]
 pub fn frame_limits() -> WebSocketConfig {
     WebSocketConfig::default()
-        .max_message_size(Some(MAX_MESSAGE_BYTES))
-        .max_frame_size(Some(MAX_MESSAGE_BYTES))
+        .max_message_size(Some(HANDSHAKE_BYTES))
+        .max_frame_size(Some(HANDSHAKE_BYTES))
         .read_buffer_size(READ_BYTES)
 }

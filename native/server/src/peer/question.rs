@@ -8,31 +8,51 @@
 use core::cell::{Cell, RefCell};
 use core::pin::Pin;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Instant;
 
 use otterkeeper_node::base::id::NodeId;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
-use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::Data;
 
 use super::wire::lane::LaneKind;
 use super::{Peer, Peers};
 
-/// Limit on the questions to one peer that wait for their answers.
+/// Limit on the questions to one peer that wait for their answers, and on those from it.
 const OPEN_QUESTIONS: usize = 64;
 /// Longer texts go beside the entries of the log, so that heartbeats do not wait for them.
 const SHORT: usize = 64 << 10;
+/// Limit on a question. Its filters come from a URL, which has at most 64 KiB.
+const QUESTION_BYTES: usize = 128 << 10;
 
 /// A text between two members.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Words {
-    Question { number: u64, asks: Value },
-    Answer { number: u64, says: Value },
+pub(super) enum Words<V = Value> {
+    Question { number: u64, asks: V },
+    Answer { number: u64, says: V },
     Suspicion(Suspicion),
+}
+
+impl Words {
+    /// Parses a text. A `Value` is many times larger, so it is null in a question that is too long,
+    /// and in an answer that is not awaited.
+    pub(super) fn parse(text: &str, is_awaited: impl Fn(u64) -> bool) -> serde_json::Result<Self> {
+        match serde_json::from_str::<Words<IgnoredAny>>(text)? {
+            Words::Question { number, .. } if text.len() > QUESTION_BYTES => Ok(Self::Question {
+                number,
+                asks: Value::Null,
+            }),
+            Words::Answer { number, .. } if !is_awaited(number) => Ok(Self::Answer {
+                number,
+                says: Value::Null,
+            }),
+            _ => serde_json::from_str(text),
+        }
+    }
 }
 
 /// A member repeats this every second while it has anything to report. It expects no answer.
@@ -45,9 +65,9 @@ pub(crate) struct Suspicion {
 }
 
 impl Suspicion {
-    pub(super) fn send(self, peer: &Rc<Peer>) {
+    pub(super) fn send(self, peers: &Peers, peer: &Peer) {
         if self != Self::default() && peer.questions.are_answered.get() {
-            say(peer, &Words::Suspicion(self));
+            peers.say(peer, &Words::Suspicion(self));
         }
     }
 }
@@ -60,6 +80,8 @@ pub(crate) type Answerer = Box<dyn Fn(Peers, Value) -> Pin<Box<dyn Future<Output
 pub(super) struct Questions {
     /// Whether the peer answers questions, by its handshake.
     pub(super) are_answered: Cell<bool>,
+    /// How many of the peer's questions this member is working on.
+    answering: Cell<usize>,
     last: Cell<u64>,
     open: RefCell<BTreeMap<u64, oneshot::Sender<Value>>>,
 }
@@ -114,10 +136,8 @@ impl Peers {
         let number = questions.last.get() + 1;
         questions.last.set(number);
         open.insert(number, sender);
-        match say(&peer, &Words::Question { number, asks }) {
-            true => Ok(answer),
-            false => Err(NotAsked::Busy),
-        }
+        let is_sent = self.say(&peer, &Words::Question { number, asks });
+        is_sent.then_some(answer).ok_or(NotAsked::Busy)
     }
 
     /// Finds what this member answers, and passes it on.
@@ -135,11 +155,16 @@ impl Peers {
     /// Takes a text of a peer. What this version does not know is left alone.
     pub(super) fn hear(&self, from: NodeId, text: &str) {
         let Some(peer) = self.peer(from) else { return };
-        match serde_json::from_str(text) {
+        let is_awaited = |number| peer.questions.open.borrow().contains_key(&number);
+        match Words::parse(text, is_awaited) {
+            // If a question or its answer finds no room, the peer reports the missing answer.
+            Ok(Words::Question { .. }) if peer.questions.answering.get() >= OPEN_QUESTIONS => {}
             Ok(Words::Question { number, asks }) => {
-                // An answer that finds no room is missed by the peer, which says so.
+                peer.questions.answering.update(|count| count + 1);
+                let peers = self.clone();
                 self.answer(asks, move |says| {
-                    say(&peer, &Words::Answer { number, says });
+                    peer.questions.answering.update(|count| count - 1);
+                    peers.say(&peer, &Words::Answer { number, says });
                 });
             }
             Ok(Words::Answer { number, says }) => {
@@ -154,18 +179,19 @@ impl Peers {
             Err(error) => tracing::debug!(peer = %from, "cannot parse a text message: {error}"),
         }
     }
-}
 
-/// Sends a text. Returns false if there is no room for it.
-fn say(peer: &Rc<Peer>, words: &Words) -> bool {
-    let Ok(text) = serde_json::to_string(words) else {
-        return false;
-    };
-    let lane = peer.lane(match text.len() <= SHORT {
-        true => LaneKind::Control,
-        false => LaneKind::Bulk,
-    });
-    let is_queued = lane.up.get() && lane.push(Frame::text(text));
-    lane.flush();
-    is_queued
+    /// Sends a text. Returns false if there is no room for it.
+    fn say(&self, peer: &Peer, words: &Words) -> bool {
+        let Ok(text) = serde_json::to_vec(words) else {
+            return false;
+        };
+        let lane = peer.lane(if text.len() <= SHORT {
+            LaneKind::Control
+        } else {
+            LaneKind::Bulk
+        });
+        let is_queued = lane.up.get() && lane.push(Data::Text, text.into(), self.queue_share());
+        lane.flush();
+        is_queued
+    }
 }

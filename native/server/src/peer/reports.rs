@@ -18,7 +18,7 @@ impl Peers {
     /// Tells each peer what `suspicion_for` has to report to it.
     pub(crate) fn send_suspicions(&self, suspicion_for: impl Fn(NodeId) -> Suspicion) {
         for (id, peer) in &*self.0.peers.borrow() {
-            suspicion_for(*id).send(peer);
+            suspicion_for(*id).send(self, peer);
         }
     }
 

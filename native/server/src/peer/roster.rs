@@ -31,7 +31,7 @@ impl Peers {
         let known = self.peer(id);
         let is_new = known.is_none();
         let peer = known.unwrap_or_else(|| {
-            let peer = Peer::new(address, "");
+            let peer = Peer::new(address, "", &self.0.held);
             self.0.peers.borrow_mut().insert(id, Rc::clone(&peer));
             peer
         });

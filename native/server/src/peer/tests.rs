@@ -4,7 +4,6 @@ use core::time::Duration;
 use std::fs;
 use std::path::Path;
 
-use futures_util::StreamExt;
 use otterkeeper_node::base::id::{Index, LogId, Term};
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::lifecycle::Lifecycle;
@@ -14,11 +13,14 @@ use tokio::net::TcpListener;
 use tokio::runtime::LocalRuntime;
 use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
+use tokio_tungstenite::accept_async_with_config;
 use tokio_tungstenite::tungstenite::Message as Frame;
-use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
 
+use super::wire::frames::Socket;
 use super::*;
 use crate::net::stream::Stream;
+
+mod limits;
 
 /// Listeners for `count` members, and their addresses.
 pub(crate) async fn listeners(count: u64) -> (Vec<TcpListener>, BTreeMap<NodeId, String>) {
@@ -242,15 +244,10 @@ fn heartbeat(round: u64) -> PeerMessage {
 }
 
 /// The next message on a connection. Pings are skipped.
-async fn next(socket: &mut WebSocketStream<Stream>) -> PeerMessage {
+async fn next(socket: &mut Socket<Stream>) -> PeerMessage {
     let message = async {
         loop {
-            match socket
-                .next()
-                .await
-                .expect("the connection is open")
-                .unwrap()
-            {
+            match socket.reader.next(usize::MAX, || {}).await.unwrap() {
                 Frame::Binary(bytes) => return wire::decode_peer_message(&bytes).unwrap(),
                 Frame::Ping(_) => {}
                 frame => panic!("{frame:?}"),

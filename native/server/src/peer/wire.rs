@@ -2,7 +2,9 @@
 
 pub(super) mod compression;
 pub(super) mod credentials;
+pub(super) mod frames;
 pub(super) mod handshake;
+pub(super) mod held;
 pub(super) mod lane;
 pub(super) mod last_append;
 pub(super) mod pulse;

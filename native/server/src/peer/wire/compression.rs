@@ -9,6 +9,8 @@ use otterkeeper_node::wire::message::PeerMessage;
 use otterkeeper_node::wire::snapshot::may_compress;
 use snap::raw::{Decoder, Encoder, decompress_len};
 
+use crate::storage::snapshots::file::MAX_EXPANSION;
+
 const COMPRESSED: u8 = 2;
 /// Compressing a longer message would stall the node's thread.
 const MAX_BYTES: usize = 2 << 20;
@@ -43,7 +45,8 @@ pub(in crate::peer) fn decompress(received: Bytes) -> Result<Bytes, WireError> {
     let [COMPRESSED, block @ ..] = &*received else {
         return Ok(received);
     };
-    if !decompress_len(block).is_ok_and(|length| length <= MAX_BYTES) {
+    let most = MAX_BYTES.min(block.len() * MAX_EXPANSION);
+    if !decompress_len(block).is_ok_and(|length| length <= most) {
         return Err(WireError::Malformed);
     }
     let plain = Decoder::new().decompress_vec(block);

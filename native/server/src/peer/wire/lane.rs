@@ -2,28 +2,26 @@
 
 use core::cell::{Cell, RefCell};
 use core::time::Duration;
+use std::io;
 
 use bytes::Bytes;
-use futures_util::SinkExt;
-use futures_util::stream::SplitSink;
 use otterkeeper_node::flow::LinkQueue;
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::AsyncWrite;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval};
-use tokio_tungstenite::WebSocketStream;
-use tokio_tungstenite::tungstenite::protocol::frame::Frame as Fragment;
-use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
-use tokio_tungstenite::tungstenite::{Error, Message as Frame};
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{Control, Data, OpCode};
 
+use super::frames::{FRAGMENT_BYTES, Writer};
+use super::held::{Held, Total};
 use super::traffic::Traffic;
 
 const PING_EVERY: Duration = Duration::from_secs(1);
 /// A connection that receives nothing for this long is closed, unless the peer is known to be busy.
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
-/// A longer message is sent in fragments of this size.
-const FRAGMENT_BYTES: usize = 2 << 20;
+const PING: OpCode = OpCode::Control(Control::Ping);
+const PONG: OpCode = OpCode::Control(Control::Pong);
 
 /// The two connections between a pair of members.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -33,22 +31,42 @@ pub(in crate::peer) enum LaneKind {
     Bulk,
 }
 
+/// A message, which counts until it has been written.
+struct Queued {
+    kind: Data,
+    bytes: Bytes,
+    _held: Held,
+}
+
 pub(in crate::peer) struct Lane {
-    queue: RefCell<LinkQueue<Frame>>,
+    queue: RefCell<LinkQueue<Queued>>,
+    /// The true size of the queue, whose own limit discounts long messages.
+    queued_bytes: Cell<usize>,
+    /// The longest message since the queue was last empty.
+    longest: Cell<usize>,
+    total: Total,
+    /// The reply to the peer's last ping, until it is written.
+    pong: Cell<Option<Bytes>>,
     /// Number of the current connection. Each new one replaces the one before.
     pub(in crate::peer) link: Cell<u64>,
     /// Whether there is a connection.
     pub(in crate::peer) up: Cell<bool>,
     wake: Notify,
+    replaced: Notify,
 }
 
 impl Lane {
-    pub(in crate::peer) fn new(limit_bytes: usize) -> Self {
+    pub(in crate::peer) fn new(limit_bytes: usize, total: &Total) -> Self {
         Self {
             queue: RefCell::new(LinkQueue::new(limit_bytes)),
+            queued_bytes: Cell::new(0),
+            longest: Cell::new(0),
+            total: total.clone(),
+            pong: Cell::new(None),
             link: Cell::new(0),
             up: Cell::new(false),
             wake: Notify::new(),
+            replaced: Notify::new(),
         }
     }
 
@@ -57,14 +75,40 @@ impl Lane {
         self.link.set(self.link.get() + 1);
         self.up.set(false);
         self.clear();
-        self.wake.notify_waiters();
+        self.replaced.notify_waiters();
         self.link.get()
     }
 
-    /// Queues a frame. Returns false if the queue is full.
-    pub(in crate::peer) fn push(&self, frame: Frame) -> bool {
-        let length = frame.len();
-        self.queue.borrow_mut().push(frame, length)
+    /// Waits until connection `link` is no longer the current one.
+    pub(in crate::peer) async fn replaced(&self, link: u64) {
+        while self.link.get() == link {
+            self.replaced.notified().await;
+        }
+    }
+
+    /// Queues a message. Returns false if the queue is full, or holds `share` bytes beside its
+    /// longest message.
+    pub(in crate::peer) fn push(&self, kind: Data, bytes: Bytes, share: usize) -> bool {
+        let (length, queued) = (bytes.len(), self.queued_bytes.get());
+        let longest = if queued == 0 { 0 } else { self.longest.get() };
+        let message = Queued {
+            kind,
+            bytes,
+            _held: self.total.hold(length),
+        };
+        let fits =
+            queued.saturating_sub(longest) < share && self.queue.borrow_mut().push(message, length);
+        if fits {
+            self.queued_bytes.set(queued + length);
+            self.longest.set(longest.max(length));
+        }
+        fits
+    }
+
+    fn pop(&self) -> Option<Queued> {
+        let (message, length) = self.queue.borrow_mut().pop()?;
+        self.queued_bytes.set(self.queued_bytes.get() - length);
+        Some(message)
     }
 
     /// Wakes the writer. Called once a step has queued all its frames.
@@ -74,23 +118,29 @@ impl Lane {
         }
     }
 
+    /// Answers a ping ahead of the queue. Only the last one is answered if several wait.
+    pub(in crate::peer) fn answer_ping(&self, carried: Bytes) {
+        self.pong.set(Some(carried));
+        self.wake.notify_one();
+    }
+
     pub(in crate::peer) fn clear(&self) {
         self.queue.borrow_mut().clear();
+        self.queued_bytes.set(0);
+        self.pong.set(None);
     }
 
     /// Writes queued frames until the connection ends, with one flush for all frames of a step.
     /// `ping` gives what each ping carries, `stall` how much longer the peer may be silent, and
     /// `traffic` counts the bytes.
-    pub(in crate::peer) async fn write<S>(
+    pub(in crate::peer) async fn write(
         &self,
         link: u64,
-        mut sink: SplitSink<WebSocketStream<S>, Frame>,
+        mut writer: Writer<impl AsyncWrite + Unpin>,
         (received, traffic): (&Cell<bool>, &Traffic),
         ping: impl Fn() -> Bytes,
         stall: impl Fn() -> Duration,
-    ) where
-        S: AsyncRead + AsyncWrite + Unpin,
-    {
+    ) -> io::Result<()> {
         let mut pings = interval(PING_EVERY);
         // After a long write, a burst of ticks would look like seconds of silence.
         pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -101,49 +151,61 @@ impl Lane {
                 () = self.wake.notified() => {}
                 _ = pings.tick() => {
                     silent = if received.replace(false) { 0 } else { silent + 1 };
-                    let is_dead = PING_EVERY * silent >= SILENCE_LIMIT + stall();
-                    if is_dead || sink.feed(Frame::Ping(ping())).await.is_err() {
-                        return;
+                    if PING_EVERY * silent >= SILENCE_LIMIT + stall() {
+                        return Err(io::ErrorKind::TimedOut.into());
                     }
+                    writer.feed(PING, &ping(), true).await?;
                 }
             }
-            loop {
-                let frame = self.queue.borrow_mut().pop();
-                let Some((frame, length)) = frame else { break };
-                traffic.count_sent(length);
-                let sent = match frame {
-                    Frame::Binary(bytes) if FRAGMENT_BYTES < length => {
-                        send_in_fragments(&mut sink, bytes).await
-                    }
-                    frame => sink.feed(frame).await,
-                };
-                if sent.is_err() || self.link.get() != link {
-                    return;
+            while self.link.get() == link {
+                if let Some(carried) = self.pong.take() {
+                    writer.feed(PONG, &carried, true).await?;
+                } else if let Some(message) = self.pop() {
+                    traffic.count_sent(message.bytes.len());
+                    send(&mut writer, &message).await?;
+                } else {
+                    writer.flush().await?;
+                    break;
                 }
-            }
-            if sink.flush().await.is_err() {
-                return;
             }
         }
+        Ok(())
     }
 }
 
-/// Sends a long message without holding up the node. A ping after each fragment shows the peer that the connection lives.
-async fn send_in_fragments<S>(
-    sink: &mut SplitSink<WebSocketStream<S>, Frame>,
-    mut bytes: Bytes,
-) -> Result<(), Error>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
-    let mut kind = Data::Binary;
-    while !bytes.is_empty() {
-        let piece = bytes.split_to(FRAGMENT_BYTES.min(bytes.len()));
-        let fragment = Fragment::message(piece, OpCode::Data(kind), bytes.is_empty());
-        kind = Data::Continue;
-        sink.feed(Frame::Frame(fragment)).await?;
-        sink.send(Frame::Ping(Bytes::new())).await?;
+/// Sends a long message in fragments, without holding up the node. A ping after each shows a
+/// released member that the connection is alive.
+async fn send(writer: &mut Writer<impl AsyncWrite + Unpin>, message: &Queued) -> io::Result<()> {
+    let mut opcode = OpCode::Data(message.kind);
+    if message.bytes.len() <= FRAGMENT_BYTES {
+        return writer.feed(opcode, &message.bytes, true).await;
+    }
+    let mut fragments = message.bytes.chunks(FRAGMENT_BYTES);
+    while let Some(fragment) = fragments.next() {
+        writer.feed(opcode, fragment, fragments.len() == 0).await?;
+        opcode = OpCode::Data(Data::Continue);
+        writer.feed(PING, &[], true).await?;
+        writer.flush().await?;
         yield_now().await;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_longest_message_does_not_count_against_the_share() {
+        let total = Total::default();
+        let lane = Lane::new(1 << 20, &total);
+        let push = |length| lane.push(Data::Binary, vec![0; length].into(), 1_000);
+        assert!(push(5_000));
+        assert_eq!((0..20).filter(|_| push(100)).count(), 10);
+        assert_eq!(total.get(), 6_000);
+        while lane.pop().is_some() {}
+        assert_eq!((0..20).filter(|_| push(100)).count(), 11);
+        lane.clear();
+        assert_eq!(total.get(), 0);
+    }
 }
