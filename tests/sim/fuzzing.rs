@@ -50,6 +50,11 @@ fn decoders_of_the_server_are_total() {
 }
 
 #[test]
+fn decoders_of_network_input_allocate_in_proportion_to_it() {
+    feed(20_000, 60, fuzz::network::network);
+}
+
+#[test]
 fn a_member_among_faulty_peers_keeps_its_rules() {
     feed(20_000, 1_500, fuzz::step::step);
 }
@@ -72,6 +77,7 @@ fn what_fuzzing_found_stays_mended() {
         match body {
             "decode" => fuzz::decode::decode(&bytes),
             "jute" => fuzz::jute::jute(&bytes),
+            "network" => fuzz::network::network(&bytes),
             "step" => fuzz::step::step(&bytes),
             other => panic!("no body is called {other}"),
         }

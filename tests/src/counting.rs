@@ -29,9 +29,12 @@ pub fn allocations() -> u64 {
 /// The most bytes that this thread held at once during `work`, beyond what it held before.
 pub fn peak_bytes<R>(work: impl FnOnce() -> R) -> (R, usize) {
     let before = live_bytes();
-    PEAK.with(|peak| peak.set(before));
+    let outer = PEAK.replace(before);
     let result = work();
-    (result, PEAK.with(Cell::get).abs_diff(before))
+    let peak = PEAK.get();
+    // This call may be part of another one's work.
+    PEAK.set(peak.max(outer));
+    (result, peak.abs_diff(before))
 }
 
 /// The bytes that this thread allocates plus those that it frees during `work`. Unlike time, this

@@ -3,9 +3,12 @@
 
 pub mod decode;
 pub mod jute;
+mod memory;
 mod message;
 pub mod model_disk;
+pub mod network;
 pub mod step;
+mod stretch;
 
 /// Takes choices and numbers off the front of some bytes, and zeroes once they are used up.
 pub struct Draw<'a>(&'a [u8]);

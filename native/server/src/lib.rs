@@ -7,6 +7,8 @@
 pub mod api;
 mod compat;
 pub mod driver;
+#[doc(hidden)]
+pub mod internal;
 mod life;
 pub mod member;
 mod membership;

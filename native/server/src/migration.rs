@@ -5,6 +5,7 @@ pub mod directory;
 mod feed;
 pub(crate) mod fence;
 pub mod follower;
+pub(crate) mod fuzzing;
 mod held;
 mod jute_stream;
 pub(crate) mod live_process;

@@ -16,6 +16,7 @@
 mod addresses;
 mod admission;
 mod contact;
+pub(crate) mod fuzzing;
 mod greeting;
 mod link;
 mod memory;

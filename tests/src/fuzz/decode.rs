@@ -1,5 +1,5 @@
 //! Every decoder of the core on any bytes: it returns a value or an error, and a value that is encoded again
-//! decodes to the same value.
+//! decodes to the same value. Memory is in proportion to the input.
 
 use core::fmt::Debug;
 
@@ -8,9 +8,20 @@ use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
 use otterkeeper_core::wire::{self, Rebuild, WireError, json};
 
 use super::Draw;
+use super::memory::Bound;
 
 /// How many decoders there are: the first byte chooses one.
 pub const DECODERS: u8 = 12;
+
+/// The densest list has an operation of 104 bytes for every 3 bytes of input.
+pub(super) const POSTCARD: Bound = Bound::per_byte(110);
+/// The densest list has a `String` for every `"",`.
+pub(super) const JSON_REQUEST: Bound = Bound::per_byte(25);
+/// Serde buffers a reply, because its tag may come last. No server reads one.
+const JSON_REPLY: Bound = Bound::per_byte(100);
+
+/// A trace is a file, whose calls are larger.
+const TRACE: Bound = Bound::per_byte(600);
 
 /// Feeds one decoder.
 pub fn decode(bytes: &[u8]) {
@@ -47,7 +58,7 @@ pub fn decode(bytes: &[u8]) {
         }),
         6 => again(bytes, decode_client, encode_client),
         7 => again(bytes, decode_server, encode_server),
-        8 => again(bytes, decode_calls, encode_calls),
+        8 => again_within(TRACE, bytes, decode_calls, encode_calls),
         9 => snapshot(bytes),
         10 => json_request(bytes),
         _ => json_server(bytes),
@@ -59,7 +70,16 @@ fn again<T: PartialEq + Debug, B: AsRef<[u8]>>(
     decode: impl Fn(&[u8]) -> Result<T, WireError>,
     encode: impl Fn(&T) -> B,
 ) {
-    if let Ok(value) = decode(bytes) {
+    again_within(POSTCARD, bytes, decode, encode);
+}
+
+fn again_within<T: PartialEq + Debug, B: AsRef<[u8]>>(
+    bound: Bound,
+    bytes: &[u8],
+    decode: impl Fn(&[u8]) -> Result<T, WireError>,
+    encode: impl Fn(&T) -> B,
+) {
+    if let Ok(value) = bound.check(bytes.len(), || decode(bytes)) {
         assert_eq!(decode(encode(&value).as_ref()).as_ref(), Ok(&value));
     }
 }
@@ -93,7 +113,8 @@ fn json_request(bytes: &[u8]) {
     let Ok(text) = core::str::from_utf8(bytes) else {
         return;
     };
-    if let Ok((id, request)) = json::decode_request(text) {
+    let decoded = JSON_REQUEST.check_kept(text.len(), || json::decode_request(text));
+    if let Ok((id, request)) = decoded {
         let again = json::decode_request(&json::encode_request(id, &request));
         assert_eq!(again, Ok((id, request)));
     }
@@ -102,6 +123,6 @@ fn json_request(bytes: &[u8]) {
 fn json_server(bytes: &[u8]) {
     if let Ok(text) = core::str::from_utf8(bytes) {
         // Replies are not encoded again: their JSON may leave out fields of the binary form.
-        let _ = json::decode_server(text);
+        let _ = JSON_REPLY.check(text.len(), || json::decode_server(text));
     }
 }

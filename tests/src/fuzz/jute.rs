@@ -20,6 +20,7 @@ use otterkeeper_core::request::{Error, Reply, Request};
 use otterkeeper_core::wire;
 
 use super::Draw;
+use super::memory::Bound;
 
 /// The log's salt in these runs.
 const SALT: u64 = 7;
@@ -27,12 +28,17 @@ const SALT: u64 = 7;
 const SEGMENT: u64 = 64 << 10;
 /// Groups begin at multiples of this.
 const SECTOR: usize = 512;
+/// The densest lists have a `String` for every 4 bytes, or an operation for every 17.
+pub(super) const PACKET: Bound = Bound::per_byte(24);
 
 /// Feeds one reader.
 pub fn jute(bytes: &[u8]) {
     let mut draw = Draw::new(bytes);
     match draw.below(5) {
-        0 => drop(hello(&Bytes::copy_from_slice(draw.rest()))),
+        0 => {
+            let frame = Bytes::copy_from_slice(draw.rest());
+            let _ = PACKET.check(frame.len(), || hello(&frame));
+        }
         1 => packet_of(draw.rest()),
         2 if draw.is_one_in(2) => packet_of(draw.rest()),
         2 => keeper_packet(&mut draw),
@@ -44,7 +50,9 @@ pub fn jute(bytes: &[u8]) {
 /// A packet's request fits into the log and into the other protocols.
 fn packet_of(bytes: &[u8]) {
     let frame = Bytes::copy_from_slice(bytes);
-    let Ok(packet) = packet(&frame) else { return };
+    let Ok(packet) = PACKET.check(frame.len(), || packet(&frame)) else {
+        return;
+    };
     if let Ok(request) = packet.body {
         let frame = wire::client::ClientFrame { id: 1, request };
         let again = wire::client::decode_client(&wire::client::encode_client(&frame));

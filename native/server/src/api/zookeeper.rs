@@ -17,7 +17,7 @@ pub mod four_letter_words;
 #[doc(hidden)]
 pub mod keeper;
 mod listing;
-mod sasl;
+pub(crate) mod sasl;
 #[doc(hidden)]
 pub use four_letter_words as words;
 

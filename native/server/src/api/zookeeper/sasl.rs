@@ -92,6 +92,14 @@ impl Conversation {
     }
 }
 
+/// Whether a token answers a challenge of a server with one user. The fuzzers call this.
+#[must_use]
+pub fn read_sasl_token(token: &[u8]) -> bool {
+    let users = [("otter".into(), "raft".into())].into();
+    let mut conversation = Conversation::Asked("nonce".into());
+    conversation.take(token, || None, &users).is_ok()
+}
+
 /// The hash of user, realm and password.
 type Secret = [u8; 16];
 
