@@ -19,6 +19,7 @@ mod exchange;
 pub(crate) mod frames;
 mod options;
 mod outbox;
+mod oversized;
 mod paths;
 
 use core::cell::RefCell;
@@ -147,6 +148,7 @@ pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Secur
         chosen: false,
         seen: Index(0),
         message_limit: message_limit(request_bytes),
+        request_bytes: request_bytes as usize,
     };
     let end = poll_fn(|cx| client.poll(cx)).await;
     client.hub.gone(id);
@@ -187,6 +189,7 @@ struct Client {
     seen: Index,
     /// Limit on the size of a message in bytes.
     message_limit: usize,
+    request_bytes: usize,
 }
 
 /// A request that may have to wait: a read for memory, or a large write for room at the node.
@@ -225,12 +228,14 @@ impl Client {
         if self.out.borrow().encoding != encoding {
             return Err("it mixes text and binary frames".into());
         }
+        let request_bytes = self.request_bytes;
+        let decode = move || Decoded::of(&message, request_bytes);
         if length > self.hub.flow().step {
             self.hub.receiving(length);
-            self.decoding = Some((spawn_blocking(move || Decoded::of(&message)), length));
+            self.decoding = Some((spawn_blocking(decode), length));
             return Ok(());
         }
-        self.pass_on(Decoded::of(&message))
+        self.pass_on(decode())
     }
 
     /// Passes on the long message that another thread has decoded. Returns whether there was one.

@@ -6,6 +6,7 @@ use otterkeeper_node::wire::json::{self, JsonError};
 
 use super::PONG;
 use super::frames::Message;
+use super::oversized::substitute;
 
 pub(super) enum Decoded {
     /// A request with its ID, its length, and the changes that a resumed watch skips.
@@ -17,7 +18,7 @@ pub(super) enum Decoded {
 }
 
 impl Decoded {
-    pub(super) fn of(message: &Message) -> Self {
+    pub(super) fn of(message: &Message, request_bytes: usize) -> Self {
         match message {
             Message::Text(text) => match json::decode_resuming(text) {
                 Ok((PONG, ..)) => Self::Refused(JsonError {
@@ -27,16 +28,18 @@ impl Decoded {
                 Ok((id, request, seen)) => Self::Request(id, request, text.len(), seen),
                 Err(error) => Self::Refused(error),
             },
-            Message::Binary(bytes) => match decode_client(bytes) {
-                Ok(ClientFrame { id, mut request }) if id != PONG => {
-                    // A client cannot vouch for the identity of new members: the node has them identified.
-                    if let Request::Reconfig(change) = &mut request {
-                        change.met.clear();
+            Message::Binary(bytes) => {
+                match substitute(bytes, request_bytes).map_or_else(|| decode_client(bytes), Ok) {
+                    Ok(ClientFrame { id, mut request }) if id != PONG => {
+                        // A client cannot vouch for the identity of new members: the node has them identified.
+                        if let Request::Reconfig(change) = &mut request {
+                            change.met.clear();
+                        }
+                        Self::Request(id, request, bytes.len(), None)
                     }
-                    Self::Request(id, request, bytes.len(), None)
+                    _ => Self::Malformed,
                 }
-                _ => Self::Malformed,
-            },
+            }
             _ => Self::Malformed,
         }
     }

@@ -1,0 +1,87 @@
+//! Binary writes that exceed `request-bytes`. The node refuses them whatever they contain, and
+//! their operations could take 35 times the frame's size, so these are not decoded.
+
+use bytes::Bytes;
+use otterkeeper_node::request::{Change, CreateMode, Once, Op, Request};
+use otterkeeper_node::wire::client::ClientFrame;
+use otterkeeper_node::wire::format::CLIENT;
+
+/// More than the bytes of a write that the node does not count against its limit.
+const UNCOUNTED_BYTES: usize = 1 << 10;
+
+/// The variant indexes of [`Request`].
+const WRITE: u64 = 1;
+const MULTI: u64 = 2;
+const ONCE: u64 = 17;
+
+/// If a frame is such a write, returns one of the same length and number, which the node refuses
+/// in its turn. It would create the root, so it could not succeed in any case.
+pub(super) fn substitute(frame: &Bytes, request_bytes: usize) -> Option<ClientFrame> {
+    if frame.len() <= request_bytes + UNCOUNTED_BYTES {
+        return None;
+    }
+    let rest = &mut frame.strip_prefix(&[CLIENT.version])?;
+    let change = Change::One(Op::Create {
+        path: "/".into(),
+        data: Some(frame.clone()),
+        acl: Vec::new(),
+        mode: CreateMode::Persistent,
+        stat: false,
+    });
+    let id = varint(rest)?;
+    let request = match varint(rest)? {
+        WRITE | MULTI => change.request(),
+        ONCE => Request::Once(Once {
+            number: varint(rest)?,
+            answered: varint(rest)?,
+            change,
+        }),
+        _ => return None,
+    };
+    Some(ClientFrame { id, request })
+}
+
+/// Takes one of postcard's numbers off the front.
+fn varint(bytes: &mut &[u8]) -> Option<u64> {
+    let last = bytes.iter().take(10).position(|byte| *byte < 0x80)?;
+    let digits = bytes.split_off(..=last)?.iter().rev();
+    digits
+        .map(|byte| u64::from(byte & 0x7f))
+        .try_fold(0, |high: u64, low| Some(high.checked_mul(0x80)? | low))
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_node::wire::client::encode_client;
+
+    use super::*;
+
+    #[test]
+    fn only_an_oversized_write_is_replaced_and_it_keeps_its_numbers() {
+        let id = u64::MAX - 1;
+        let replace = |request, limit| {
+            let frame = substitute(&encode_client(&ClientFrame { id, request }), limit)?;
+            assert_eq!(frame.id, id);
+            Some(frame.request)
+        };
+        let (ops, path) = (vec![Op::delete("/a", -1); 1_000], "a".repeat(5_000));
+        for write in [
+            Request::Multi(ops.clone()),
+            Request::Write(Op::delete(&*path, -1)),
+        ] {
+            assert_eq!(replace(write.clone(), 5_000), None);
+            let replaced = replace(write, 2_000);
+            assert!(matches!(replaced, Some(Request::Write(Op::Create { .. }))));
+        }
+        let once = Request::Once(Once {
+            number: 300,
+            answered: 7,
+            change: Change::All(ops),
+        });
+        let Some(Request::Once(once)) = replace(once, 2_000) else {
+            panic!("it is not replaced by a numbered change");
+        };
+        assert_eq!((once.number, once.answered), (300, 7));
+        assert_eq!(replace(Request::Sync { path }, 2_000), None);
+    }
+}
