@@ -15,6 +15,8 @@ pub(crate) const PONG: OpCode = OpCode::Control(Control::Pong);
 pub(crate) const CLOSE: OpCode = OpCode::Control(Control::Close);
 
 const MOST_CONTROL_BYTES: usize = 125;
+/// A second copy of a payload above this size matters to the memory budget.
+const LONG_BYTES: usize = 4 << 20;
 
 /// A whole message from a client.
 #[derive(PartialEq, Eq, Debug)]
@@ -40,6 +42,28 @@ pub(crate) fn push(out: &mut Vec<u8>, opcode: OpCode, payload: &[u8]) -> usize {
     // Writing to a vector cannot fail.
     let _ = header.format(payload.len() as u64, out);
     out.extend_from_slice(payload);
+    length
+}
+
+/// Like [`push`], but a long payload becomes the buffer instead of being copied into it.
+pub(crate) fn push_owned(out: &mut Vec<u8>, opcode: OpCode, mut payload: Vec<u8>) -> usize {
+    if payload.len() <= LONG_BYTES.max(out.len()) {
+        return push(out, opcode, &payload);
+    }
+    let header = FrameHeader {
+        opcode,
+        ..FrameHeader::default()
+    };
+    let length = header.len(payload.len() as u64) + payload.len();
+    // Writing to a vector cannot fail.
+    let _ = header.format(payload.len() as u64, out);
+    // The allocator rounds large blocks up, so this seldom moves the payload to a new one.
+    payload.reserve_exact(out.len());
+    let end = payload.len();
+    payload.extend_from_slice(out);
+    payload.copy_within(..end, out.len());
+    payload[..out.len()].copy_from_slice(out);
+    *out = payload;
     length
 }
 
@@ -329,5 +353,16 @@ mod tests {
         assert_eq!(pings, [Message::Ping("p".into()), Message::Pong]);
         let texts: Vec<_> = from_fn(|| inbox.next(9).unwrap()).collect();
         assert_eq!(texts, ["a", "b"].map(|text| Message::Text(text.into())));
+    }
+
+    #[test]
+    fn a_long_payload_becomes_the_buffer_and_follows_earlier_output() {
+        let mut payload = Vec::with_capacity(LONG_BYTES + 100);
+        payload.extend(b"abc".repeat(LONG_BYTES / 3 + 1));
+        let (mut copied, mut moved) = (b"earlier".to_vec(), b"earlier".to_vec());
+        let (length, place) = (push(&mut copied, TEXT, &payload), payload.as_ptr());
+        assert_eq!(push_owned(&mut moved, TEXT, payload), length);
+        assert!(moved == copied);
+        assert_eq!(moved.as_ptr(), place);
     }
 }

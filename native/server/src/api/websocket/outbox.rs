@@ -69,7 +69,7 @@ impl Outbox {
         binary: impl FnOnce() -> ServerFrame,
     ) -> usize {
         match self.encoding {
-            Encoding::Json => self.push(TEXT, json().as_bytes()),
+            Encoding::Json => frames::push_owned(&mut self.buffer.bytes, TEXT, json().into()),
             Encoding::Binary => self.push(BINARY, &encode_server(&binary())),
         }
     }
@@ -177,7 +177,7 @@ impl ClientSink for Sink {
         out.zxid = out.zxid.max(zxid);
         // The reply has waited for its thread, so the lease is checked again.
         out.buffer.block(out.window.limits());
-        let length = out.push(opcode, &reply);
+        let length = frames::push_owned(&mut out.buffer.bytes, opcode, reply);
         out.window.answer(length);
     }
 
