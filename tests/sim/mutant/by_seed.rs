@@ -102,7 +102,7 @@ const UNDER_LOAD: Hunts<Workload> = &[
     (Flaw::SnapshotPartPerRoundTrip, Workload::CatchUp, Property::FollowerCatchesUp),
     (Flaw::RepliesNotCounted, Workload::Cache, Property::MemoryWithinLimits),
     (Flaw::BusyReaderExpires, Workload::Watchers, Property::LoadHarmsNoOne),
-    (Flaw::NoTurns, Workload::Herd, Property::MemoryWithinLimits),
+    (Flaw::NoTurns, Workload::Herd, Property::LoadHarmsNoOne),
     (Flaw::SentBytesKept, Workload::Watchers, Property::MemoryWithinLimits),
     (Flaw::WaitingClientExpires, Workload::Pipelines, Property::LoadHarmsNoOne),
     (Flaw::ClosesReadersOnFullLink, Workload::SlowLink, Property::LoadHarmsNoOne),

@@ -98,6 +98,8 @@ fn draw_share(workload: Workload, rng: &mut Rng) -> Option<u64> {
         Workload::StalledReaders | Workload::StalledWriters => 1_000,
         // Only without a budget can enough writes be pending to saturate a link.
         Workload::LargeWrites => 500,
+        // With a budget, the allowance would hide a fault in the turns or in a connection's window.
+        Workload::Herd | Workload::Cache => 500,
         _ => 850,
     });
     let mib = workload.least_share_mib() * [1, 1, 2, 5][rng.below(4) as usize];

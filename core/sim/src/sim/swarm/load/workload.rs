@@ -232,7 +232,15 @@ impl Load {
         self.ask(main, [persistent("/a", 0), fill])?;
         let lists = vec![read(ReadKind::Children, "/a", self.rng.chance(500)); 5];
         let clients = self.rng.between(80, 120);
-        self.ask_together(clients, at, &lists)
+        let herd = self.open_many(clients, at)?;
+        for client in &herd {
+            self.clients[*client].send(lists.iter().cloned());
+        }
+        self.pass(TICK)?;
+        self.clients[main].send([read(ReadKind::Exists, "/a", false)]);
+        let is_done = |load: &Self| load.clients[main].is_done();
+        self.demand(PROMPTLY, "a small read passes a herd", is_done)?;
+        herd.iter().try_for_each(|it| self.ask(*it, []))
     }
 
     fn cache(&mut self, main: usize) -> Flow {
