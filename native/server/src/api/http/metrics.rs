@@ -45,7 +45,7 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
     upkeep::put_damage(&mut metrics);
     if let Some(hub) = site.hub.get() {
         counters(hub, &mut metrics);
-        upkeep::put_connections(hub, &mut metrics);
+        upkeep::put_connections(hub, &site.peers, &mut metrics);
         hub.with_view(|view| {
             state(view, &mut metrics);
             upkeep::put_history(&site.peers, view, &mut metrics);

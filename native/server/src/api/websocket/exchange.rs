@@ -87,7 +87,7 @@ impl Client {
         }
         while self.timer.as_mut().poll(cx).is_ready() {
             self.timer.as_mut().reset(next());
-            if out.closing.is_none() && out.buffer.unsent().is_empty() {
+            if out.closing.is_none() {
                 let (opcode, prompt) = self.options.prompt();
                 out.push(opcode, prompt);
             }

@@ -81,12 +81,16 @@ pub(super) fn put_memory(budget: Budget, view: View<'_>, metrics: &mut Metrics) 
     metrics.put("counter", "writes_held_back_seconds_total", help, held_back);
 }
 
-pub(super) fn put_connections(hub: &NodeHandle, metrics: &mut Metrics) {
+pub(super) fn put_connections(hub: &NodeHandle, peers: &Peers, metrics: &mut Metrics) {
     let totals = hub.buffered();
     let name = "connection_bytes";
-    let help = "What connections hold: clients' unsent output and unfinished requests.";
+    let help = "What connections hold: clients' unsent output and unfinished requests, and members' messages.";
     metrics.head("gauge", name, help);
-    for (kind, bytes) in [("unsent", totals.unsent), ("unfinished", totals.unfinished)] {
+    for (kind, bytes) in [
+        ("unsent", totals.unsent),
+        ("unfinished", totals.unfinished),
+        ("members", peers.buffered_bytes()),
+    ] {
         metrics.sample(name, &format!("{{kind=\"{kind}\"}}"), bytes);
     }
     let help =
