@@ -5,6 +5,7 @@ pub mod framing;
 pub mod http;
 mod largest_subtrees;
 pub(crate) mod memory;
+mod parts;
 pub(crate) mod refusal_cause;
 mod transfer;
 pub(crate) mod warnings;

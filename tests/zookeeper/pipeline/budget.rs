@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::sync::Mutex;
 use std::thread::scope;
 
-use otterkeeper_rig::wire::read_frame;
+use otterkeeper_rig::wire::{error_of, read_frame};
 use otterkeeper_tests::process::{http, metric};
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
@@ -273,7 +273,7 @@ fn requests_are_short_until_a_client_has_a_session_and_has_logged_in() {
     let replies = [(); 3].map(|()| wire.frame().unwrap());
     assert_eq!(Answer::read(op::CREATE, &replies[2]).error, 0);
     let mut socket = upgrade(narrow(&member.http), &member.http);
-    let login = r#"{"id":2,"op":"auth","scheme":"digest","proof":"a:b"}"#;
+    let login = r#"{"id":2,"op":"auth","scheme":"digest","data":"a:b"}"#;
     for request in [CONNECT, login, &web_set(LARGE)] {
         socket.write(request.into()).unwrap();
     }
@@ -282,6 +282,23 @@ fn requests_are_short_until_a_client_has_a_session_and_has_logged_in() {
         let reply = next_text(&mut socket);
         assert!(reply.contains(r#""ok""#), "{reply}");
     }
+}
+
+#[test]
+fn a_request_has_a_limited_number_of_parts() {
+    const SET_WATCHES: i32 = 101;
+    const TOO_MANY: usize = 131_073;
+    let (cluster, mut owner) = start(&[]);
+    let member = cluster.member(0);
+    let paths = vec![b"/x".to_vec(); TOO_MANY];
+    let watches = Jute::default().long(0).texts(&paths).texts(&[]).texts(&[]);
+    owner.send(-8, SET_WATCHES, &watches);
+    // An event for `/x` would have come first.
+    assert_eq!(error_of(&owner.wire.frame().unwrap()), Some(-8));
+    let mut socket = web_session(narrow(&member.http), &member.http);
+    let reads = vec![r#"{"op":"get","path":"/x"}"#; TOO_MANY].join(",");
+    let request = format!(r#"{{"id":2,"op":"multi_read","ops":[{reads}]}}"#);
+    assert!(ask_web(&mut socket, &request).contains("the limit is 131072"));
 }
 
 #[test]

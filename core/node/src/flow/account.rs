@@ -1,6 +1,6 @@
 //! One account for what the client connections of a member hold: output that their clients have yet
 //! to take, and requests that the node does not have yet.
-// See docs/design-rules.md#connections-memory.
+// See docs/design-rules.md#connection-memory.
 
 use alloc::collections::BTreeMap;
 

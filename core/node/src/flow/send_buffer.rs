@@ -44,8 +44,10 @@ impl SendBuffer {
         (self.is_blocked, self.is_backlog) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
         if is_worth_it && !limits.has(Flaw::SentBytesKept) {
-            if self.bytes.capacity() > 4 * limits.stale {
-                // The account counts only what is unsent, so the rest must really be freed.
+            // The account counts only what is unsent, so the rest must really be freed. A very long
+            // reply is copied only near its end.
+            let is_cheap = self.unsent().len() <= 8 * limits.step;
+            if is_cheap && self.bytes.capacity() > 4 * limits.stale {
                 self.bytes = self.unsent().to_vec();
             } else {
                 self.bytes.drain(..self.taken);

@@ -44,6 +44,7 @@ use self::frames::{Inbox, Message};
 pub(crate) use self::options::Options;
 use self::outbox::{Encoding, Outbox, Sink};
 use super::memory::{ClientProtocol, OpenConnection};
+use super::parts;
 use super::refusal_cause::TOO_MANY_CLIENTS;
 use super::transfer::Broken;
 pub use crate::compat::serve_websocket as serve;
@@ -296,6 +297,7 @@ impl Client {
     fn pass_on(&mut self, decoded: Decoded) -> Result<(), End> {
         match decoded {
             Decoded::Request(id, request, length, seen) => self.request(id, request, length, seen),
+            Decoded::TooManyParts(id, sentence) => self.refuse_in_turn(id, sentence),
             Decoded::Refused(error) => self.refuse(&error),
             Decoded::Malformed => return Err("a binary frame is not a valid request".into()),
         }
@@ -308,6 +310,12 @@ impl Client {
     fn refuse(&self, error: &JsonError) {
         let refusal = json::encode_refusal(error);
         self.out.borrow_mut().push(frames::TEXT, refusal.as_bytes());
+    }
+
+    /// Refuses a request for its arguments, after the replies to earlier ones.
+    fn refuse_in_turn(&self, id: u64, sentence: String) {
+        self.out.borrow_mut().window.ask(sentence.len(), None);
+        self.hub.ready_reply(self.id, id, sentence.into(), None);
     }
 
     /// Judges the credentials that the node cannot. It refuses those that stay as they are.
@@ -355,9 +363,9 @@ impl Client {
         for identity in self.screen(&mut request) {
             self.hub.identify(self.id, identity);
         }
-        if let Some(sentence) = paths::complaint(&request) {
-            self.out.borrow_mut().window.ask(length, None);
-            self.hub.ready_reply(self.id, id, sentence.into(), None);
+        let too_many_parts = || parts::complaint(parts::count(&request), self.request_bytes);
+        if let Some(sentence) = paths::complaint(&request).or_else(too_many_parts) {
+            self.refuse_in_turn(id, sentence);
         } else if let Some(seen) = seen {
             self.out.borrow_mut().window.ask(length, None);
             let request = NodeRequest::Resume { request, seen };

@@ -1,6 +1,6 @@
 //! A client connection's part of the member's memory. It reports what the connection holds, and the
 //! core decides who waits and who is closed.
-// See docs/design-rules.md#connections-memory.
+// See docs/design-rules.md#connection-memory.
 
 use core::cell::Cell;
 use core::task::Waker;

@@ -6,11 +6,14 @@ use otterkeeper_node::wire::json::{self, JsonError};
 
 use super::PONG;
 use super::frames::Message;
-use super::oversized::substitute;
+use super::oversized::{read_parts, substitute};
+use crate::api::parts;
 
 pub(super) enum Decoded {
     /// A request with its ID, its length, and the changes that a resumed watch skips.
     Request(u64, Request, usize, Option<u32>),
+    /// The ID of a request that was not decoded, and why it is refused.
+    TooManyParts(u64, String),
     /// Invalid text, which gets an error reply.
     Refused(JsonError),
     /// Invalid bytes, which close the connection.
@@ -28,6 +31,12 @@ impl Decoded {
                 Ok((id, request, seen)) => Self::Request(id, request, text.len(), seen),
                 Err(error) => Self::Refused(error),
             },
+            Message::Binary(bytes)
+                if let Some((id, count)) = read_parts(bytes)
+                    && let Some(sentence) = parts::complaint(count, request_bytes) =>
+            {
+                Self::TooManyParts(id, sentence)
+            }
             Message::Binary(bytes) => {
                 match substitute(bytes, request_bytes).map_or_else(|| decode_client(bytes), Ok) {
                     Ok(ClientFrame { id, mut request }) if id != PONG => {

@@ -181,7 +181,7 @@ impl ClientSink for Sink {
         out.window.answer(length);
     }
 
-    /// The only such replies are refusals of invalid paths, and their bytes are the sentence for people.
+    /// The only such replies are refusals of invalid arguments, and their bytes are the reason.
     fn ready_reply(&mut self, tag: u64, sentence: Bytes) {
         let mut out = self.out.borrow_mut();
         let (zxid, result) = (out.zxid, Err(Error::BadArguments));

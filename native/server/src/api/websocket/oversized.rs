@@ -1,5 +1,5 @@
-//! Binary writes that exceed `request-bytes`. The node refuses them whatever they contain, and
-//! their operations could take 35 times the frame's size, so these are not decoded.
+//! Binary requests that are refused whatever they contain: writes that exceed `request-bytes`, and
+//! reads with too many parts. They could take 35 times the frame's size, so they are not decoded.
 
 use bytes::Bytes;
 use otterkeeper_node::request::{Change, CreateMode, Once, Op, Request};
@@ -12,6 +12,8 @@ const UNCOUNTED_BYTES: usize = 1 << 10;
 /// The variant indexes of [`Request`].
 const WRITE: u64 = 1;
 const MULTI: u64 = 2;
+const MULTI_READ: u64 = 11;
+const SET_WATCHES: u64 = 14;
 const ONCE: u64 = 17;
 
 /// If a frame is such a write, returns one of the same length and number, which the node refuses
@@ -41,6 +43,29 @@ pub(super) fn substitute(frame: &Bytes, request_bytes: usize) -> Option<ClientFr
     Some(ClientFrame { id, request })
 }
 
+/// The ID of a multi-read or a `SetWatches`, and how many parts it claims to have.
+pub(super) fn read_parts(frame: &[u8]) -> Option<(u64, usize)> {
+    let rest = &mut frame.strip_prefix(&[CLIENT.version])?;
+    let length = |rest: &mut &[u8]| usize::try_from(varint(rest)?).ok();
+    let id = varint(rest)?;
+    match varint(rest)? {
+        MULTI_READ => Some((id, length(rest)?)),
+        SET_WATCHES => {
+            let (_zxid, mut paths) = (varint(rest)?, 0);
+            // Five lists of paths.
+            for _ in 0..5 {
+                for _ in 0..length(rest)? {
+                    let skipped = length(rest)?;
+                    rest.split_off(..skipped)?;
+                    paths += 1;
+                }
+            }
+            Some((id, paths))
+        }
+        _ => None,
+    }
+}
+
 /// Takes one of postcard's numbers off the front.
 fn varint(bytes: &mut &[u8]) -> Option<u64> {
     let last = bytes.iter().take(10).position(|byte| *byte < 0x80)?;
@@ -52,9 +77,35 @@ fn varint(bytes: &mut &[u8]) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use otterkeeper_node::request::{Read, ReadKind, SetWatches};
     use otterkeeper_node::wire::client::encode_client;
 
     use super::*;
+    use crate::api::parts;
+
+    #[test]
+    fn parts_are_counted_as_after_decoding() {
+        let paths = |count| vec!["/a".repeat(100); count];
+        let watches = SetWatches {
+            zxid: otterkeeper_node::base::id::Index(1 << 40),
+            data: paths(1),
+            exist: paths(2),
+            child: paths(0),
+            persistent: paths(200),
+            recursive: paths(4),
+        };
+        for (request, count) in [
+            (Request::SetWatches(watches), 207),
+            (
+                Request::MultiRead(vec![Read::new(ReadKind::Data, "/a"); 300]),
+                300,
+            ),
+        ] {
+            assert_eq!(parts::count(&request), count);
+            let frame = encode_client(&ClientFrame { id: 500, request });
+            assert_eq!(read_parts(&frame), Some((500, count)));
+        }
+    }
 
     #[test]
     fn only_an_oversized_write_is_replaced_and_it_keeps_its_numbers() {

@@ -24,7 +24,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use otterkeeper_node::base::id::{ConnId, Index};
 use otterkeeper_node::flow::Input;
 use otterkeeper_node::node::{CloseReason, NodeInput};
-use otterkeeper_node::request::{Identity, NodeRequest, Request};
+use otterkeeper_node::request::{Error, Identity, NodeRequest, Request};
 use tokio::io::AsyncReadExt;
 use tokio::time::Sleep;
 
@@ -37,6 +37,7 @@ use super::decode::{self, op};
 use super::encode::{self, Tag};
 use super::{Server, four_letter_words};
 use crate::api::memory::{ClientProtocol, OpenConnection};
+use crate::api::parts;
 use crate::api::transfer::{self, BEFORE_SESSION_BYTES, Broken};
 use crate::driver::{Account, PauseTimer};
 use crate::net::accept::turned_away;
@@ -602,6 +603,13 @@ impl Connection {
             (xid, op, body.map(NodeRequest::from))
         };
         match body {
+            Ok(NodeRequest::Standard(request))
+                if parts::complaint(parts::count(&request), self.server.request_bytes)
+                    .is_some() =>
+            {
+                let refusal = encode::refusal(Error::BadArguments.code());
+                self.answer(id, xid, op, refusal, None);
+            }
             Ok(mut request) => {
                 if let NodeRequest::Standard(request) = &mut request {
                     for identity in self.security.logins.schemes.screen(request)? {
