@@ -10,6 +10,7 @@ mod faulty_host;
 mod flight;
 pub(crate) mod gathered;
 mod guards;
+mod http_limits;
 mod joining;
 pub(crate) mod lifecycle;
 mod loading;

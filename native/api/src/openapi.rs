@@ -41,11 +41,19 @@ const UNAVAILABLE: Outcome = (
     503,
     "The server is not currently serving clients, or the outcome is unknown; the message says why.",
 );
+const OVER_LIMIT: Outcome = (
+    429,
+    "The client has sent too many requests per second, or its address has too many in progress.",
+);
+const OVERLOADED: Outcome = (
+    503,
+    "The server has too many requests in progress or is not currently serving clients, or the outcome is unknown; the message says why.",
+);
 
 /// The errors of every request that only administrators may make.
 const ADMINISTRATION: &[Outcome] = &[NO_ADMINISTRATOR, FORBIDDEN, UNAVAILABLE];
 /// The errors of every request that access control lists apply to.
-const ACCESS: &[Outcome] = &[INVALID, BAD_CREDENTIALS, FORBIDDEN, UNAVAILABLE];
+const ACCESS: &[Outcome] = &[INVALID, BAD_CREDENTIALS, FORBIDDEN, OVER_LIMIT, OVERLOADED];
 
 /// The whole description.
 #[must_use]

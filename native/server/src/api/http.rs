@@ -1,11 +1,15 @@
 //! The HTTP port: health, metrics, status, the page, and WebSockets for members (`/peer`) and clients
 //! (`/ws`).
 
+mod admission;
 mod client_upgrade;
 mod commands;
 pub(crate) mod config_acl;
+mod exchange;
 mod guard;
 mod input;
+mod limits;
+mod metered;
 mod metrics;
 mod monitoring;
 mod origins;
@@ -84,7 +88,7 @@ pub(crate) async fn serve_behind(
     );
     let metrics = Router::new().route("/metrics", get(metrics));
     // Each route needs a row in `access_table.rs`, or the guard refuses it.
-    let router = v1::router(site.request_bytes)
+    let router = v1::router()
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(status::ready))
         .merge(metrics.clone())
@@ -117,7 +121,11 @@ pub(crate) async fn serve_behind(
     let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
     let only_at = side.main_address.map(|address| (address, commands.clone()));
     let routes = port::Routes::from(router.clone()).only_at(only_at);
-    let monitoring = monitoring::serve([(side.commands, commands), (side.metrics, metrics)], &gate);
+    let shared = (gate, limits::Limits::of(&site));
+    let monitoring = monitoring::serve(
+        [(side.commands, commands), (side.metrics, metrics)],
+        &shared,
+    );
     let run_calls = async {
         while let Some(call) = calls.recv().await {
             call(&site, &monitor);
@@ -125,11 +133,17 @@ pub(crate) async fn serve_behind(
     };
     let administration = async {
         if let Some(listener) = side.administration {
-            let (gate, router) = (Rc::clone(&gate), router.clone());
-            port::serve(listener, true, gate, router, SILENCE_LIMIT).await;
+            port::serve(
+                listener,
+                true,
+                shared.clone(),
+                router.clone(),
+                SILENCE_LIMIT,
+            )
+            .await;
         }
     };
-    let others = port::serve(listener, false, Rc::clone(&gate), routes, SILENCE_LIMIT);
+    let others = port::serve(listener, false, shared.clone(), routes, SILENCE_LIMIT);
     let survey = Survey::new(site.peers.clone(), status::for_members).run(wishes);
     let answers = answer_members(site.peers.clone(), status::for_members);
     tokio::join!(

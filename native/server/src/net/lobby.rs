@@ -204,6 +204,12 @@ impl Guest {
         self.address
     }
 
+    /// Whether half of the places are taken. The other half is for connections that pass through.
+    pub(crate) fn is_room_crowded(&self) -> bool {
+        let (taken, limit) = self.room.occupancy();
+        taken >= limit / 2
+    }
+
     /// Waits for a place in another room, and exchanges the ticket for one of that room.
     pub(crate) async fn move_to(&mut self, room: &Room, ticket: &mut Ticket) {
         room.wait_for_place().await;

@@ -42,6 +42,8 @@ pub(crate) enum Incident {
     FailedLogin,
     /// A write was refused, because it is too long.
     LongWrite,
+    /// An HTTP request was refused, because its sender exceeded `--requests-per-second`.
+    Throttled,
     /// A session has expired.
     SessionExpired,
     /// A write to the log took longer than a second.
@@ -52,7 +54,7 @@ pub(crate) enum Incident {
 
 impl Incident {
     /// All kinds. Their order is that of the enum.
-    pub(crate) const ALL: [Self; 17] = [
+    pub(crate) const ALL: [Self; 18] = [
         Self::TooManyConnections,
         Self::TooManyFiles,
         Self::NoSession,
@@ -67,6 +69,7 @@ impl Incident {
         Self::TooManyUnidentified,
         Self::FailedLogin,
         Self::LongWrite,
+        Self::Throttled,
         Self::SessionExpired,
         Self::SlowSync,
         Self::DiskFull,
@@ -89,6 +92,7 @@ impl Incident {
             Self::TooManyUnidentified => "too_many_unidentified",
             Self::FailedLogin
             | Self::LongWrite
+            | Self::Throttled
             | Self::SessionExpired
             | Self::SlowSync
             | Self::DiskFull => {

@@ -15,11 +15,11 @@ use otterkeeper_node::service::machine::Machine;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
-use super::config_acl;
 use super::input::{Caller, credentials};
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_enter, running, text_of};
+use super::{admission, config_acl};
 use crate::security::access_table::{Access, Reach};
 use crate::security::{ClientCertificates, Security};
 use crate::telemetry::audit::AdminRequest;
@@ -59,8 +59,15 @@ pub(super) async fn check(
         let clearance = permit(access, &site, &arrival, headers).await?;
         check_cluster(&site, headers).await.map(|()| clearance)
     };
-    match permitted.await {
-        Ok(clearance) => request.extensions_mut().insert(clearance),
+    let admitted = match permitted.await {
+        Ok(clearance) => {
+            request.extensions_mut().insert(clearance);
+            admission::admit(access, &site, &arrival, request).await
+        }
+        Err(refusal) => Err(refusal),
+    };
+    let request = match admitted {
+        Ok(request) => request,
         Err(refusal) => {
             record("failure");
             return refusal.into_response();

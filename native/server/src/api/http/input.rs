@@ -1,16 +1,12 @@
 //! What a request says: its query, its JSON and its credentials. What is unknown or invalid is refused.
 
-use axum::body::Body;
-use axum::extract::rejection::BytesRejection;
-use axum::extract::{FromRequest, FromRequestParts, Query, Request};
+use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
-use futures_util::StreamExt;
 pub(super) use otterkeeper_api::flag;
-use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::node::View;
 use otterkeeper_node::request::{Error, Identity};
 use otterkeeper_node::service::path;
@@ -50,34 +46,6 @@ pub(super) fn check_path(path: &str) -> Result<(), Refusal> {
         let why = format!("{path:?} is not a valid path: {why}");
         Refusal::new(StatusCode::BAD_REQUEST, Error::BadArguments.name(), why)
     })
-}
-
-/// A body that may be very long. The node is told of it while it arrives.
-pub(super) struct LongBody(pub(super) Bytes);
-
-impl FromRequest<SiteHandle> for LongBody {
-    type Rejection = BytesRejection;
-
-    async fn from_request(request: Request, site: &SiteHandle) -> Result<Self, BytesRejection> {
-        let (handle, mut bytes) = (site.clone(), 0);
-        let report = move |piece: Result<Bytes, axum::Error>| {
-            bytes += piece.as_ref().map_or(0, Bytes::len);
-            let (handle, bytes) = (handle.clone(), bytes);
-            async move {
-                if (SHORT_REQUEST_BYTES as usize) < bytes {
-                    let report = handle.run(move |site| {
-                        if let Some(node) = site.hub.get() {
-                            node.receiving(bytes);
-                        }
-                    });
-                    report.await;
-                }
-                piece
-            }
-        };
-        let request = request.map(|body| Body::from_stream(body.into_data_stream().then(report)));
-        Bytes::from_request(request, site).await.map(Self)
-    }
 }
 
 /// The client that sends a request, as the node knows clients.

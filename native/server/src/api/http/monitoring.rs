@@ -10,6 +10,7 @@ use futures_util::future::join_all;
 use tokio::net::TcpListener;
 
 use super::guard;
+use super::limits::Limits;
 use super::port::{self, SILENCE_LIMIT};
 use super::site::SiteHandle;
 use crate::net::transport::Gate;
@@ -29,10 +30,18 @@ pub(super) fn guarded(routes: Router<SiteHandle>, mut site: SiteHandle) -> Route
 }
 
 /// Serves each port's routes until the future is dropped.
-pub(super) async fn serve(ports: [(Option<TcpListener>, Router); 2], gate: &Rc<Gate>) {
+pub(super) async fn serve(
+    ports: [(Option<TcpListener>, Router); 2],
+    shared: &(Rc<Gate>, Rc<Limits>),
+) {
     let served = ports.into_iter().filter_map(|(listener, router)| {
-        let gate = Rc::clone(gate);
-        Some(port::serve(listener?, false, gate, router, SILENCE_LIMIT))
+        Some(port::serve(
+            listener?,
+            false,
+            shared.clone(),
+            router,
+            SILENCE_LIMIT,
+        ))
     });
     join_all(served).await;
 }

@@ -1,7 +1,9 @@
 //! The HTTP port: each connection gets a task of its own, and is closed when it stays silent.
 
-use core::cell::Cell;
+use core::future::poll_fn;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use core::pin::pin;
+use core::task::Poll;
 use core::time::Duration;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
@@ -19,20 +21,27 @@ use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 
+use super::exchange::{EXCHANGE, Exchange};
+use super::limits::Limits;
+use super::metered::Metered;
+use crate::driver::describe_eviction;
 use crate::net::accept::next_guest;
 use crate::net::lobby::Guest;
-use crate::net::stream::Proof;
+use crate::net::stream::{Proof, Stream};
 use crate::net::transport::Gate;
 use crate::os::open_files::{Purpose, has_room};
+use crate::telemetry::incidents::note;
 
 /// A connection on which no whole request head arrives for this time is closed, also after earlier requests. What has
 /// become a WebSocket is no concern of this limit.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
+/// Limit on the head of a request, with room for cookies and a Kerberos token.
+const HEAD_BYTES: usize = 64 << 10;
 /// The memory of a connection that has sent nothing.
 const SILENT_BYTES: u64 = 4 << 10;
 /// The most memory that a connection uses while it waits for a request's head, without TLS.
-const UNIDENTIFIED_BYTES: u64 = 64 << 10;
+const UNIDENTIFIED_BYTES: u64 = 96 << 10;
 
 /// The connection that a request came on.
 #[derive(Clone)]
@@ -117,7 +126,7 @@ fn is_local(from: IpAddr, to: IpAddr) -> bool {
 pub(super) async fn serve(
     listener: TcpListener,
     is_for_administrators: bool,
-    gate: Rc<Gate>,
+    (gate, limits): (Rc<Gate>, Rc<Limits>),
     routes: impl Into<Routes>,
     silence_limit: Duration,
 ) {
@@ -135,6 +144,7 @@ pub(super) async fn serve(
             .local_addr()
             .is_ok_and(|own| is_local(address.ip(), own.ip()));
         let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
+        let limits = Rc::clone(&limits);
         spawn_local(async move {
             let (plain_room, tls_room) = &*rooms;
             let Ok(Ok(1)) = timeout(silence_limit, stream.peek(&mut [0])).await else {
@@ -149,34 +159,70 @@ pub(super) async fn serve(
             if proof.binding.is_none() {
                 guest.move_to(plain_room, &mut ticket).await;
             }
-            let ticket = Cell::new(ticket);
-            let hang_up = Arc::<Notify>::default();
             let arrival = Arrival {
                 address,
                 is_local,
                 socket: stream.as_raw_fd(),
-                hang_up: Arc::clone(&hang_up),
+                hang_up: Arc::default(),
                 may_stay,
                 is_for_administrators,
                 proof,
                 guest,
             };
-            let router = TowerToHyperService::new(router);
-            let service = service_fn(move |mut request: Request<Incoming>| {
-                drop(ticket.take());
-                request.extensions_mut().insert(arrival.clone());
-                router.call(request)
-            });
-            let connection = http1::Builder::new()
-                .timer(TokioTimer::new())
-                .header_read_timeout(silence_limit)
-                .serve_connection(TokioIo::new(stream), service)
-                .with_upgrades();
+            let hang_up = Arc::clone(&arrival.hang_up);
+            let exchange = Exchange::new(limits, arrival, ticket, silence_limit);
+            // Boxed, so that a silent connection reserves no room for it.
+            let served = Box::pin(serve_one(stream, address, router, exchange, silence_limit));
             tokio::select! {
-                // An error means that the client is gone or silent.
-                _ = Box::pin(connection) => {}
+                () = served => {}
                 () = hang_up.notified() => {}
             }
+        });
+    }
+}
+
+/// Serves a connection until it ends or becomes a WebSocket.
+async fn serve_one(
+    stream: Stream,
+    address: SocketAddr,
+    router: Router,
+    exchange: Rc<Exchange>,
+    silence_limit: Duration,
+) {
+    let (router, exchange) = (&TowerToHyperService::new(router), &exchange);
+    let service = service_fn(|mut request: Request<Incoming>| async move {
+        exchange.begin(&mut request);
+        let response = router.call(request).await;
+        response.map(|response| exchange.reply(response))
+    });
+    let connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(silence_limit)
+        .max_buf_size(HEAD_BYTES)
+        .max_header_size(HEAD_BYTES)
+        // Otherwise hyper may copy a reply into a buffer that it keeps.
+        .writev(true)
+        .serve_connection(
+            TokioIo::new(Metered::new(stream, exchange.meter())),
+            service,
+        )
+        .with_upgrades();
+    let mut connection = pin!(EXCHANGE.scope(Rc::clone(exchange), connection));
+    let eviction = poll_fn(|cx| {
+        exchange.prepare(cx.waker());
+        // An error means that the client is gone or silent.
+        if connection.as_mut().poll(cx).is_ready() {
+            return Poll::Ready(None);
+        }
+        exchange
+            .settle(cx)
+            .map_or_else(|it| Poll::Ready(Some(it)), |()| Poll::Pending)
+    });
+    if let Some(eviction) = eviction.await {
+        exchange.socket().reset_on_close();
+        let (incident, why) = describe_eviction(eviction);
+        note(incident, || {
+            format!("closed the connection from {address}: {why}")
         });
     }
 }
@@ -199,7 +245,13 @@ mod tests {
             let address = listener.local_addr().unwrap();
             let router = Router::new().route("/", get(async || "hello"));
             let limit = Duration::from_millis(50);
-            spawn_local(serve(listener, false, Gate::open(), router, limit));
+            spawn_local(serve(
+                listener,
+                false,
+                (Gate::open(), Rc::default()),
+                router,
+                limit,
+            ));
             // Nothing, half a request, and one whole request each lead to an end.
             for (sent, answer) in [
                 ("", ""),
@@ -216,6 +268,30 @@ mod tests {
     }
 
     #[test]
+    fn a_stalled_reader_is_closed_although_there_is_no_node() {
+        let runtime = tokio::runtime::LocalRuntime::new().unwrap();
+        runtime.block_on(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let mut stream = TcpStream::connect(listener.local_addr().unwrap())
+                .await
+                .unwrap();
+            let router = Router::new().route("/", get(async || vec![0; 32 << 20]));
+            let limit = Duration::from_millis(500);
+            let request = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+            stream.write_all(request).await.unwrap();
+            spawn_local(serve(
+                listener,
+                false,
+                (Gate::open(), Rc::default()),
+                router,
+                limit,
+            ));
+            let reset = stream.ready(tokio::io::Interest::ERROR);
+            assert!(timeout(Duration::from_secs(60), reset).await.is_ok());
+        });
+    }
+
+    #[test]
     fn a_handler_can_hang_up() {
         let runtime = tokio::runtime::LocalRuntime::new().unwrap();
         runtime.block_on(async {
@@ -226,7 +302,13 @@ mod tests {
                 pending::<&str>().await
             };
             let router = Router::new().route("/", get(hang_up));
-            spawn_local(serve(listener, false, Gate::open(), router, SILENCE_LIMIT));
+            spawn_local(serve(
+                listener,
+                false,
+                (Gate::open(), Rc::default()),
+                router,
+                SILENCE_LIMIT,
+            ));
             let mut stream = TcpStream::connect(address).await.unwrap();
             let request = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n";
             stream.write_all(request).await.unwrap();

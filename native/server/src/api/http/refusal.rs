@@ -1,7 +1,7 @@
 //! Why a request to `/api/v1` is not carried out: a status code, and JSON in the words of the WebSocket.
 
 use axum::Json;
-use axum::http::StatusCode;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::ErrorReply;
 use otterkeeper_node::base::id::NodeId;
@@ -16,6 +16,7 @@ pub struct Refusal {
     error: &'static str,
     pub message: String,
     admins_only: bool,
+    closes: bool,
 }
 
 impl Refusal {
@@ -26,6 +27,7 @@ impl Refusal {
             error,
             message,
             admins_only: false,
+            closes: false,
         }
     }
 
@@ -33,6 +35,20 @@ impl Refusal {
     pub(super) const fn admins_only(mut self) -> Self {
         self.admins_only = true;
         self
+    }
+
+    /// Ends the connection after this refusal.
+    pub(super) const fn closing(mut self) -> Self {
+        self.closes = true;
+        self
+    }
+
+    pub(super) fn throttled(why: String) -> Self {
+        Self::new(
+            StatusCode::TOO_MANY_REQUESTS,
+            Error::ThrottledOp.name(),
+            why,
+        )
     }
 
     /// The server's error about the znode at `path`.
@@ -103,6 +119,9 @@ impl IntoResponse for Refusal {
             message: self.message,
             admins_only: self.admins_only,
         };
-        (self.code, Json(body)).into_response()
+        let is_over_limit = self.code == StatusCode::TOO_MANY_REQUESTS;
+        let retry = is_over_limit.then_some([(header::RETRY_AFTER, "1")]);
+        let close = self.closes.then_some([(header::CONNECTION, "close")]);
+        (self.code, retry, close, Json(body)).into_response()
     }
 }

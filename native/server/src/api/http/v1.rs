@@ -21,7 +21,6 @@ use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::{MethodRouter, any, delete, get, post};
-use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 
 use super::refusal::Refusal;
 use super::site::SiteHandle;
@@ -29,7 +28,7 @@ use super::site::SiteHandle;
 static DESCRIPTION: LazyLock<String> =
     LazyLock::new(|| format!("{:#}\n", otterkeeper_api::openapi::description()));
 
-pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
+pub(super) fn router() -> Router<SiteHandle> {
     let router = Router::new()
         .route("/api", get(describe))
         .route("/api/", get(describe))
@@ -37,14 +36,13 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
         .route("/api/{*path}", any(no_route))
         .route("/api/v1/znodes", znodes_routes())
         .route("/api/v1/znodes/", znodes_routes());
-    // Within this limit the node refuses a long request, and names the setting.
-    let body_limit = request_bytes.max(SHORT_REQUEST_BYTES) as usize;
     let documented = documented().into_iter();
     documented
         .fold(router, |router, (path, methods)| {
             router.route(path, methods)
         })
-        .layer(DefaultBodyLimit::max(body_limit))
+        // Admission has read the body, within the limit of its route.
+        .layer(DefaultBodyLimit::disable())
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
@@ -136,7 +134,7 @@ mod tests {
         let arrival = Arrival::local(Proof::default());
         // Each call to the node fails, because nothing runs them.
         let (site, _) = SiteHandle::new(Arc::default());
-        let router = router(0)
+        let router = router()
             .method_not_allowed_fallback(wrong_method)
             .layer(Extension(arrival))
             .with_state(site);

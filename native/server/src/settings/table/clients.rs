@@ -31,7 +31,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Is("20000"),
         purpose: "Maximum number of concurrent client connections.",
         caution: "Connections over the limit are closed immediately. Each connection needs a file \
-                  descriptor.",
+                  descriptor. The same limit applies separately to HTTP requests in progress.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.connections = number as u32
         }),
@@ -43,7 +43,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Maximum number of client connections per IP address, like ZooKeeper's \
                   maxClientCnxns.",
         caution: "Connections over the limit are closed immediately. Clients behind the same NAT \
-                  share an address.",
+                  share an address. The same limit applies separately to HTTP requests in progress.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.limits.connections_per_address = number as u32
         }),
@@ -110,7 +110,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Maximum requests per second per identity on this server, or 0 for no limit. The \
                   identity is the client's certificate name or SASL user, or else its IP address.",
         caution: "Requests over the limit fail with THROTTLED_OP. Setting a limit makes reads \
-                  more expensive for the server.",
+                  more expensive for the server. HTTP requests are counted separately.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
             server.node.requests_per_second = number as u32
         }),

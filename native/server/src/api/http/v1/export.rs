@@ -26,7 +26,7 @@ pub(in crate::api::http) async fn export(
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     check_path(&path)?;
-    let slot = Slot::take()?;
+    let slot = Slot::take_for_export()?;
     let frozen = freeze(site, &arrival, path, &headers).await?;
     let checked = spawn_blocking(move || frozen.check().map(|()| frozen)).await;
     let frozen = checked

@@ -127,6 +127,9 @@ impl Visit {
         if let Err(error) = reply.result
             && let Some(message) = cause.and_then(|it| refusal_cause::of_request(&self.hub, it))
         {
+            if cause == Some(RefusalCause::RateLimit) {
+                return Err(Refusal::throttled(message));
+            }
             let mut refusal = Refusal::of(error, "");
             refusal.message = message;
             return Err(refusal);

@@ -15,7 +15,10 @@ use crate::driver::memory::TreeCopy;
 use crate::os::lower_priority;
 
 /// Such answers at the same time. Each may keep a copy of everything that changes meanwhile.
-static SLOTS: Semaphore = Semaphore::const_new(2);
+static SLOTS: Semaphore = Semaphore::const_new(3);
+/// Each kind gets fewer, so that clients' exports never prevent a backup.
+static EXPORTS: Semaphore = Semaphore::const_new(2);
+static OTHERS: Semaphore = Semaphore::const_new(2);
 /// Parts that wait to be sent.
 const PARTS: usize = 4;
 /// An answer whose client takes nothing for this time ends.
@@ -32,19 +35,30 @@ pub(in crate::api::http) struct Outflow {
 
 /// The right to make one answer.
 pub(in crate::api::http) struct Slot {
-    _permit: SemaphorePermit<'static>,
+    _permits: [SemaphorePermit<'static>; 2],
     _copy: TreeCopy,
 }
 
 impl Slot {
     pub(in crate::api::http) fn take() -> Result<Self, Refusal> {
-        let permit = SLOTS.try_acquire().map_err(|_| {
+        Self::take_of(&OTHERS)
+    }
+
+    pub(in crate::api::http) fn take_for_export() -> Result<Self, Refusal> {
+        Self::take_of(&EXPORTS)
+    }
+
+    fn take_of(kind: &'static Semaphore) -> Result<Self, Refusal> {
+        let permits = kind
+            .try_acquire()
+            .and_then(|it| Ok([it, SLOTS.try_acquire()?]));
+        let permits = permits.map_err(|_| {
             let why =
                 "too many exports and backups are in progress on this server: try again later";
             Refusal::unavailable(why)
         })?;
         Ok(Self {
-            _permit: permit,
+            _permits: permits,
             _copy: TreeCopy::begin(),
         })
     }

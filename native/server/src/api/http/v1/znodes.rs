@@ -1,7 +1,5 @@
 //! Znodes over HTTP: `GET`, `PUT` and `DELETE /api/v1/znodes/app/x`. The ETag is the version of the data.
 
-use axum::Json;
-use axum::extract::rejection::BytesRejection;
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -12,11 +10,13 @@ use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response as Answer,
 };
 use otterkeeper_node::wire::json;
+use serde::Serialize;
 use serde_json::Value;
 
 use super::request_session::Visit;
 use crate::api::elsewhere;
-use crate::api::http::input::{Caller, LongBody, Params, check_path};
+use crate::api::http::exchange::reserve_reply;
+use crate::api::http::input::{Caller, Params, check_path};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, on_node, running, stopping};
@@ -56,6 +56,7 @@ pub(in crate::api::http) async fn get(
         watch: false,
     };
     let caller = Caller::new(&site, &arrival, &headers)?;
+    reserve_reply(&read).await?;
     let local = read.clone();
     let names = headers.clone();
     let checked = site.get(move |site| {
@@ -74,15 +75,34 @@ pub(in crate::api::http) async fn get(
     });
     let reply = match checked.await?? {
         Some(Reading::Done(reply)) => reply,
-        Some(Reading::Long(build)) => elsewhere(build).await.ok_or_else(stopping)?,
+        // One job, so that only one list at a time exists as separate strings.
+        Some(Reading::Long(build)) => {
+            let respond = move || respond(&path, build(), shown.raw);
+            return elsewhere(respond).await.ok_or_else(stopping)?;
+        }
         None => {
             let work = async move |visit: &mut Visit| visit.call(Request::Latest(read)).await;
             in_session(&site, &arrival, &headers, work).await?
         }
     };
+    let is_long = match &reply.result {
+        Ok(Answer::Data { stat, .. }) => !shown.raw && stat.data_length > SHORT_BYTES,
+        Ok(Answer::Children { stat, .. }) => stat.num_children > SHORT_LIST,
+        _ => false,
+    };
+    let respond = move || respond(&path, reply, shown.raw);
+    if is_long {
+        elsewhere(respond).await.ok_or_else(stopping)?
+    } else {
+        respond()
+    }
+}
+
+/// The response to a read.
+fn respond(path: &str, reply: Reply, is_raw: bool) -> Result<Response, Refusal> {
     match &reply.result {
-        Err(error) => Err(Refusal::of(*error, &path)),
-        Ok(Answer::Data { data, stat }) if shown.raw => {
+        Err(error) => Err(Refusal::of(*error, path)),
+        Ok(Answer::Data { data, stat }) if is_raw => {
             let headers = [
                 (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
                 (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
@@ -90,17 +110,7 @@ pub(in crate::api::http) async fn get(
             ];
             Ok((headers, data.clone().unwrap_or_default()).into_response())
         }
-        Ok(Answer::Data { stat, .. }) if SHORT_BYTES < stat.data_length => {
-            elsewhere(move || shown_in_json(&path, reply))
-                .await
-                .ok_or_else(stopping)
-        }
-        Ok(Answer::Children { stat, .. }) if SHORT_LIST < stat.num_children => {
-            elsewhere(move || shown_in_json(&path, reply))
-                .await
-                .ok_or_else(stopping)
-        }
-        Ok(_) => Ok(shown_in_json(&path, reply)),
+        Ok(_) => Ok(shown_in_json(path, reply)),
     }
 }
 
@@ -111,20 +121,10 @@ pub(in crate::api::http) async fn put(
     path: Option<Path<String>>,
     Params(stored): Params<PutQuery>,
     headers: HeaderMap,
-    body: Result<LongBody, BytesRejection>,
+    data: Bytes,
 ) -> Result<Response, Refusal> {
     let path = znode(path)?;
     let condition = condition(&headers)?;
-    let LongBody(data) = body.map_err(|rejection| {
-        let error = Error::MarshallingError.name();
-        let why = match rejection.status() {
-            StatusCode::PAYLOAD_TOO_LARGE => {
-                "the body is longer than --request-bytes permits".into()
-            }
-            _ => rejection.body_text(),
-        };
-        Refusal::new(rejection.status(), error, why)
-    })?;
     let at = path.clone();
     let (reply, is_new) = in_session(&site, &arrival, &headers, async move |visit: &mut Visit| {
         if stored.parents {
@@ -289,7 +289,15 @@ async fn in_session<T: Send + 'static>(
 
 /// A successful reply in the words of the WebSocket, with the path.
 fn shown_in_json(path: &str, mut reply: Reply) -> Response {
-    // Move the names directly, instead of serialising and parsing them.
+    #[derive(Serialize)]
+    struct Shown {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        names: Option<Vec<String>>,
+        #[serde(flatten)]
+        others: Value,
+    }
+
+    // The names are written directly, because a `Value` of them is several times their size.
     let names = match &mut reply.result {
         Ok(Answer::Children { names, .. }) => Some(core::mem::take(names)),
         _ => None,
@@ -299,9 +307,7 @@ fn shown_in_json(path: &str, mut reply: Reply) -> Response {
     let mut shown = all["ok"].take();
     if let Some(fields) = shown.as_object_mut() {
         fields.remove("type");
-        if let Some(names) = names {
-            fields.insert("names".into(), names.into());
-        }
+        fields.remove("names");
         fields.insert("path".into(), path.into());
         fields.insert("zxid".into(), all["zxid"].take());
     }
@@ -311,5 +317,16 @@ fn shown_in_json(path: &str, mut reply: Reply) -> Response {
             .and_then(|version| version.try_into().ok())
             .unwrap_or(-1),
     );
-    ([(header::ETAG, tag)], Json(shown)).into_response()
+    let mut body = serde_json::to_vec(&Shown {
+        names,
+        others: shown,
+    })
+    .unwrap_or_default();
+    // The account knows only the length.
+    body.shrink_to_fit();
+    let headers = [
+        (header::CONTENT_TYPE, "application/json".to_owned()),
+        (header::ETAG, tag),
+    ];
+    (headers, body).into_response()
 }

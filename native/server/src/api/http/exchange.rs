@@ -1,0 +1,370 @@
+//! What an HTTP connection holds during a request: its place within the limits, its part of the
+//! member's account, or a ticket while it is unidentified.
+//!
+//! None of that can leave the node's thread, but axum's handlers must be able to. They therefore
+//! reach the exchange through a variable of the connection's task.
+
+use core::cell::{OnceCell, RefCell};
+use core::future::poll_fn;
+use core::pin::Pin;
+use core::task::{Context, Poll, Waker};
+use core::time::Duration;
+use std::rc::Rc;
+use std::sync::{Arc, Weak};
+
+use axum::body::{Body, HttpBody};
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::Response;
+use futures_util::StreamExt;
+use hyper::Request;
+use otterkeeper_node::flow::{Eviction, Input, Output};
+use otterkeeper_node::request::{self, Read};
+use tokio::time::{Sleep, sleep};
+
+use super::limits::{Limits, Place, Waiting};
+use super::metered::Meter;
+use super::port::Arrival;
+use super::refusal::Refusal;
+use crate::driver::Account;
+use crate::net::accept::turned_away;
+use crate::net::lobby::Ticket;
+use crate::net::socket::Socket;
+use crate::security::access_table::Access;
+
+/// About what a connection uses during a request, besides the head, the body and the reply.
+const CONNECTION_BYTES: usize = 24 << 10;
+/// What TLS adds to that.
+const TLS_BYTES: usize = 24 << 10;
+
+tokio::task_local! {
+    pub(super) static EXCHANGE: Rc<Exchange>;
+}
+
+pub(super) struct Exchange {
+    limits: Rc<Limits>,
+    arrival: Arrival,
+    meter: Arc<Meter>,
+    /// How long a client may stall if the account is not watching it.
+    stall_limit: Duration,
+    /// Empty until the server has a node.
+    account: OnceCell<Account>,
+    state: RefCell<State>,
+}
+
+#[derive(Default)]
+struct State {
+    ticket: Option<Ticket>,
+    /// Absent between requests.
+    request: Option<InProgress>,
+    /// The end of the present stall, and the bytes that were unacknowledged at its start.
+    stall: Option<(Pin<Box<Sleep>>, Option<usize>)>,
+    has_replied: bool,
+}
+
+#[derive(Default)]
+struct InProgress {
+    head_bytes: usize,
+    /// Absent until the head is admitted.
+    access: Option<Access>,
+    place: Option<Place>,
+    /// Whether an administrator or a member sent it.
+    is_exempt: bool,
+    waiting: Option<Waiting>,
+    input: Input,
+    reply: Reply,
+}
+
+#[derive(Default)]
+enum Reply {
+    #[default]
+    Unknown,
+    /// About this many bytes are being built.
+    Expected(usize),
+    /// It keeps all these bytes until the last one is written.
+    Whole(usize),
+    /// It is made piece by piece, for as long as this is alive.
+    Stream(Weak<()>),
+}
+
+impl Exchange {
+    pub(super) fn new(
+        limits: Rc<Limits>,
+        arrival: Arrival,
+        ticket: Ticket,
+        stall_limit: Duration,
+    ) -> Rc<Self> {
+        Rc::new(Self {
+            limits,
+            arrival,
+            meter: Arc::default(),
+            stall_limit,
+            account: OnceCell::new(),
+            state: RefCell::new(State {
+                ticket: Some(ticket),
+                ..State::default()
+            }),
+        })
+    }
+
+    pub(super) fn meter(&self) -> Arc<Meter> {
+        Arc::clone(&self.meter)
+    }
+
+    /// Opens the account if the server has a node by now. Call it before hyper is polled.
+    pub(super) fn prepare(&self, waker: &Waker) {
+        if let Some(hub) = self.limits.node() {
+            self.account.get_or_init(|| hub.open_account(waker));
+        }
+    }
+
+    /// Starts a request whose head has arrived, and gives it the [`Arrival`].
+    pub(super) fn begin(&self, request: &mut Request<impl HttpBody>) {
+        let fields = request.headers().iter();
+        let fields: usize = fields
+            .map(|(name, it)| name.as_str().len() + it.len())
+            .sum();
+        let target = request.uri().path_and_query();
+        let head_bytes = fields + target.map_or(0, |it| it.as_str().len());
+        self.meter.set_unread_body(!request.body().is_end_stream());
+        request.extensions_mut().insert(self.arrival.clone());
+        let mut state = self.state.borrow_mut();
+        state.ticket = Some(self.arrival.guest.ticket());
+        state.request = Some(InProgress {
+            head_bytes,
+            ..InProgress::default()
+        });
+        // A pipelined request can start before the end of the last one was reported.
+        if let Some(account) = self.account.get() {
+            account.report_output(Output::default(), None);
+        }
+    }
+
+    /// Takes note of a request's reply.
+    pub(super) fn reply(&self, mut response: Response) -> Response {
+        if let Some(account) = self.account.get() {
+            account.finish_request();
+        }
+        if response.status() == StatusCode::SWITCHING_PROTOCOLS {
+            return response;
+        }
+        if !core::mem::replace(&mut self.state.borrow_mut().has_replied, true) {
+            self.socket().buffer_little(0);
+        }
+        // Closing an idle connection later would race with its client's next request.
+        if !self.arrival.may_stay || self.arrival.guest.is_room_crowded() {
+            let close = HeaderValue::from_static("close");
+            response.headers_mut().insert(header::CONNECTION, close);
+        }
+        let reply = if let Some(length) = response.body().size_hint().exact() {
+            Reply::Whole(length as usize)
+        } else {
+            let alive = Arc::new(());
+            let reply = Reply::Stream(Arc::downgrade(&alive));
+            let keep_alive = move |_: &_| _ = Arc::strong_count(&alive);
+            response =
+                response.map(|it| Body::from_stream(it.into_data_stream().inspect(keep_alive)));
+            reply
+        };
+        self.update(|request| {
+            (request.input, request.waiting) = (Input::default(), None);
+            request.reply = match reply {
+                // The page's files are part of the program.
+                Reply::Whole(_) if request.access == Some(Access::Page) => Reply::Whole(0),
+                reply => reply,
+            };
+        });
+        response
+    }
+
+    /// Brings the ticket and the account up to date. Call it after hyper was polled.
+    pub(super) fn settle(&self, cx: &mut Context<'_>) -> Result<(), Eviction> {
+        let (is_blocked, taken) = (self.meter.is_blocked(), self.meter.take_written());
+        let state = &mut *self.state.borrow_mut();
+        state
+            .request
+            .take_if(|it| !is_blocked && it.reply.is_handed_over());
+        let mut between = InProgress::default();
+        let request = state.request.as_mut().unwrap_or(&mut between);
+        let input = request.input;
+        request.input.has_progressed = false;
+
+        // Only requests that a limit bounds, and administrators', may keep the server waiting.
+        let awaits_client = is_blocked || input.awaits_client;
+        if request.access.is_none()
+            || awaits_client && !request.is_exempt && !self.lets_wait(request)
+        {
+            if taken > 0 && request.access.is_some() {
+                state.ticket = None;
+            }
+            state
+                .ticket
+                .get_or_insert_with(|| self.arrival.guest.ticket());
+        } else {
+            state.ticket = None;
+        }
+
+        // Streams are few and hold little, and their readers may pause for longer.
+        let is_stream = matches!(request.reply, Reply::Stream(_));
+        if let Some(account) = self.account.get() {
+            account.check()?;
+            let (replies, expected) = match request.reply {
+                Reply::Expected(bytes) => (usize::from(is_blocked), bytes),
+                Reply::Whole(bytes) => (bytes + CONNECTION_BYTES, 0),
+                Reply::Unknown => (usize::from(is_blocked), 0),
+                Reply::Stream(_) => (0, 0),
+            };
+            let output = Output {
+                replies,
+                expected,
+                taken,
+                ..Output::default()
+            };
+            account.report_output(output, Some(self.socket()));
+            account.report_input(input);
+        }
+        let is_watched = self.account.get().is_some() && !is_stream;
+        let is_stalled = !is_watched && awaits_client;
+        if !is_stalled || taken > 0 || input.has_progressed {
+            state.stall = None;
+        }
+        let limit = self.stall_limit * if is_stream { 2 } else { 1 };
+        if is_stalled && self.has_stalled_for(limit, state, cx) {
+            return Err(if is_blocked {
+                Eviction::StalledReader
+            } else {
+                Eviction::StalledRequest
+            });
+        }
+        Ok(())
+    }
+
+    fn has_stalled_for(&self, limit: Duration, state: &mut State, cx: &mut Context<'_>) -> bool {
+        loop {
+            let start = || (Box::pin(sleep(limit)), self.socket().unacknowledged());
+            let (end, unacknowledged) = state.stall.get_or_insert_with(start);
+            if end.as_mut().poll(cx).is_pending() {
+                return false;
+            }
+            // A slow reader frees room in the socket long before that takes more.
+            if *unacknowledged == self.socket().unacknowledged() {
+                return true;
+            }
+            state.stall = None;
+        }
+    }
+
+    pub(super) const fn socket(&self) -> Socket {
+        Socket(self.arrival.socket)
+    }
+
+    fn update<T>(&self, change: impl FnOnce(&mut InProgress) -> T) -> T {
+        change(self.state.borrow_mut().request.get_or_insert_default())
+    }
+
+    /// Whether this is a client's request, and the server can afford to let it wait.
+    fn lets_wait(&self, request: &mut InProgress) -> bool {
+        if request.waiting.is_none() && request.place.is_some() && self.arrival.may_stay {
+            let tls = self.arrival.proof.binding.map_or(0, |_| TLS_BYTES);
+            // The handler has a copy of parts of the head.
+            let bytes = CONNECTION_BYTES + tls + 2 * request.head_bytes;
+            request.waiting = self.limits.let_wait(bytes);
+        }
+        request.waiting.is_some()
+    }
+
+    /// Refuses a client's request that would have to wait, if the server cannot afford that.
+    fn may_wait(&self) -> Result<(), Refusal> {
+        if self.update(|request| request.place.is_none() || self.lets_wait(request)) {
+            return Ok(());
+        }
+        let why = if self.arrival.may_stay {
+            "as many requests are waiting as --memory-bytes permits: try again later"
+        } else {
+            turned_away(&self.arrival.address.to_string());
+            "this server has no file descriptors left for a request that must wait: raise LimitNOFILE"
+        };
+        Err(Refusal::unavailable(why))
+    }
+}
+
+impl Reply {
+    /// Whether hyper has all of it.
+    fn is_handed_over(&self) -> bool {
+        match self {
+            Self::Unknown | Self::Expected(_) => false,
+            Self::Whole(_) => true,
+            Self::Stream(alive) => alive.strong_count() == 0,
+        }
+    }
+}
+
+/// Admits the present request. A client's request for znodes must be within the limits.
+pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
+    let admit = |exchange: &Rc<Exchange>| {
+        let is_limited = matches!(access, Access::Read | Access::Write) && !is_exempt;
+        let (limits, arrival) = (&exchange.limits, &exchange.arrival);
+        // Without a node, the handler refuses it.
+        let hub = limits.node().filter(|_| is_limited);
+        let place =
+            hub.map(|hub| limits.admit(hub, arrival.address, arrival.proof.subject.clone()));
+        let place = place.transpose()?;
+        exchange
+            .update(|it| (it.access, it.place, it.is_exempt) = (Some(access), place, is_exempt));
+        exchange.state.borrow_mut().ticket = None;
+        Ok(())
+    };
+    EXCHANGE.try_with(admit).unwrap_or(Ok(()))
+}
+
+/// Waits until the account has room for the reply to this read.
+pub(super) async fn reserve_reply(read: &Read) -> Result<(), Refusal> {
+    let read = request::Request::Read(read.clone());
+    let reserve = |exchange: &Rc<Exchange>| {
+        let Some((hub, account)) = exchange.limits.node().zip(exchange.account.get()) else {
+            return Poll::Ready(Ok(()));
+        };
+        let bytes = hub.reply_bytes(&read).unwrap_or(0);
+        if exchange.update(|it| it.is_exempt) || account.may_build(bytes) {
+            exchange.update(|it| (it.reply, it.waiting) = (Reply::Expected(bytes), None));
+            return Poll::Ready(Ok(()));
+        }
+        if account.is_read_waiting() {
+            // The account keeps a place in line until the connection ends.
+            exchange.may_wait().map_err(Refusal::closing)?;
+        }
+        Poll::Pending
+    };
+    poll_fn(|_| EXCHANGE.try_with(reserve).unwrap_or(Poll::Ready(Ok(())))).await
+}
+
+/// Polls for the next piece of a body that has `received` of at most `length` bytes, once the
+/// account has room for it.
+pub(super) fn poll_body<T>(
+    received: usize,
+    length: usize,
+    poll: impl FnOnce() -> Poll<Option<T>>,
+) -> Poll<Result<Option<T>, Refusal>> {
+    let Ok(exchange) = EXCHANGE.try_with(Rc::clone) else {
+        return poll().map(Ok);
+    };
+    let account = exchange.account.get();
+    let account = account.filter(|_| exchange.update(|it| it.place.is_some()));
+    let may_receive = received == length || account.is_none_or(|it| it.may_receive(length));
+    let piece = if may_receive { poll() } else { Poll::Pending };
+    exchange.update(|request| {
+        request.input.has_progressed |= piece.is_ready();
+        request.input.awaits_client = may_receive && piece.is_pending();
+        request.input.bytes = received;
+    });
+    match piece {
+        Poll::Pending if received == length => {}
+        Poll::Pending => exchange.may_wait().map_err(Refusal::closing)?,
+        Poll::Ready(None) => exchange.meter.set_unread_body(false),
+        Poll::Ready(Some(_)) => exchange
+            .limits
+            .node()
+            .into_iter()
+            .for_each(|hub| hub.receiving(received)),
+    }
+    piece.map(Ok)
+}
