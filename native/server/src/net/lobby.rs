@@ -5,6 +5,8 @@
 //! A port has a [`Room`] for each kind: silent connections are cheap, so many may wait, and a
 //! storm of TLS handshakes delays no plain probe.
 
+mod moment;
+
 use core::net::SocketAddr;
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -17,6 +19,7 @@ use socket2::SockRef;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
+use self::moment::Moment;
 use super::socket::Socket;
 use crate::telemetry::incidents::{Incident, note};
 
@@ -26,7 +29,7 @@ pub(super) const MOMENT: Duration = Duration::from_secs(2);
 /// After this time, a connection can be dropped whatever it is doing.
 pub(super) const LONGEST_STAY: Duration = Duration::from_secs(10);
 /// The time between two searches that find no connection to drop.
-const SEARCH_EVERY: Duration = Duration::from_millis(50);
+const SEARCH_EVERY: Duration = Duration::from_millis(20);
 /// The places that a room has under any budget.
 const LEAST_PLACES: usize = 32;
 
@@ -53,7 +56,7 @@ struct State {
 struct Places {
     taken: usize,
     limit: usize,
-    moment: Duration,
+    moment: Moment,
     /// When a search last found nothing to drop.
     searched: Option<Instant>,
 }
@@ -63,7 +66,6 @@ struct Waiting {
     socket: RawFd,
     address: SocketAddr,
     since: Instant,
-    moment: Duration,
     is_first: bool,
     is_dropped: bool,
 }
@@ -109,10 +111,11 @@ impl Lobby {
     pub(crate) fn room(&self, cost: u64, moment: Duration) -> Room {
         let mut state = self.state();
         let limit = state.room_bytes.and_then(|it| (it / cost).try_into().ok());
+        let limit = limit.unwrap_or(usize::MAX).max(LEAST_PLACES);
         state.rooms.push(Places {
             taken: 0,
-            limit: limit.unwrap_or(usize::MAX).max(LEAST_PLACES),
-            moment,
+            limit,
+            moment: Moment::new(moment, limit),
             searched: None,
         });
         Room {
@@ -174,14 +177,16 @@ impl Room {
         if searched.is_some_and(|at| at.elapsed() < SEARCH_EVERY) {
             return None;
         }
+        let (State { waiting, rooms, .. }, now) = (&mut *state, Instant::now());
         for &among in groups {
-            let mut all = state.waiting.values_mut();
-            if let Some(oldest) = all.find(|it| self.covers(among, it) && it.is_overdue()) {
+            let mut all = waiting.values_mut().filter(|it| self.covers(among, it));
+            if let Some(oldest) = all.find(|it| it.is_overdue(rooms[it.room].moment.at(now))) {
                 oldest.shut_down();
+                rooms[oldest.room].moment.count_drop(now);
                 return Some(oldest.address);
             }
         }
-        state.rooms[self.index].searched = Some(Instant::now());
+        rooms[self.index].searched = Some(now);
         None
     }
 
@@ -238,7 +243,6 @@ impl Guest {
             socket: self.socket,
             address: self.address,
             since: Instant::now(),
-            moment: state.rooms[*index].moment,
             is_first,
             is_dropped: false,
         };
@@ -262,13 +266,13 @@ impl Drop for Ticket {
 
 impl Waiting {
     /// Whether the client has kept the server waiting for a moment.
-    fn is_overdue(&self) -> bool {
+    fn is_overdue(&self, moment: Duration) -> bool {
         let (socket, age) = (Socket(self.socket), self.since.elapsed());
         let waits_for_server = || socket.unread() > 0 && socket.has_room();
-        let may_be_late = self.is_first || age >= self.moment;
+        let may_be_late = self.is_first || age >= moment;
         age >= LONGEST_STAY
             || may_be_late
-                && since_last_sent(self.socket).unwrap_or(age) >= self.moment
+                && since_last_sent(self.socket).unwrap_or(age) >= moment
                 && !waits_for_server()
     }
 
