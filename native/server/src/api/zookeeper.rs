@@ -38,6 +38,7 @@ use tokio::task::spawn_local;
 
 use crate::driver::NodeHandle;
 use crate::net::accept::next_guest;
+use crate::net::lobby::LONG_MOMENT;
 use crate::net::transport::Gate;
 use crate::os::open_files::Purpose;
 use crate::telemetry::incidents::{Incident, note};
@@ -171,7 +172,9 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
         return;
     };
     let (room, tls_room) = (
-        gate.room(UNIDENTIFIED_BYTES),
+        gate.lobby()
+            .room(UNIDENTIFIED_BYTES, LONG_MOMENT)
+            .entrance(),
         gate.tls_room(UNIDENTIFIED_BYTES),
     );
     loop {

@@ -25,8 +25,10 @@ use crate::telemetry::incidents::{Incident, note};
 
 /// The time that a client has to send its next message before it can be dropped. It includes the
 /// time in the listen backlog, so a newcomer waits no longer however many silent ones came first.
-pub(super) const MOMENT: Duration = Duration::from_secs(2);
-/// After this time, a connection can be dropped whatever it is doing.
+pub(crate) const MOMENT: Duration = Duration::from_secs(2);
+/// The same where no HTTP probe waits. A program that opens many connections at once is slow.
+pub(crate) const LONG_MOMENT: Duration = Duration::from_secs(8);
+/// After this time, a connection can be dropped even if it keeps talking.
 pub(super) const LONGEST_STAY: Duration = Duration::from_secs(10);
 /// The time between two searches that find no connection to drop.
 const SEARCH_EVERY: Duration = Duration::from_millis(20);
@@ -57,6 +59,8 @@ struct Places {
     taken: usize,
     limit: usize,
     moment: Moment,
+    /// Whether connections come here straight from the listen backlog.
+    is_entrance: bool,
     /// When a search last found nothing to drop.
     searched: Option<Instant>,
 }
@@ -116,6 +120,7 @@ impl Lobby {
             taken: 0,
             limit,
             moment: Moment::new(moment, limit),
+            is_entrance: false,
             searched: None,
         });
         Room {
@@ -138,6 +143,12 @@ impl Room {
             socket,
             address,
         }
+    }
+
+    /// Marks the room that a port's connections enter first.
+    pub(crate) fn entrance(self) -> Self {
+        self.lobby.state().rooms[self.index].is_entrance = true;
+        self
     }
 
     /// Waits in line until there is a place. The caller takes its ticket at once.
@@ -182,7 +193,10 @@ impl Room {
             let mut all = waiting.values_mut().filter(|it| self.covers(among, it));
             if let Some(oldest) = all.find(|it| it.is_overdue(rooms[it.room].moment.at(now))) {
                 oldest.shut_down();
-                rooms[oldest.room].moment.count_drop(now);
+                // Those that were never answered have waited in the backlog too, and pass quickly.
+                if !rooms[oldest.room].is_entrance {
+                    rooms[oldest.room].moment.count_drop(now);
+                }
                 return Some(oldest.address);
             }
         }
@@ -268,12 +282,12 @@ impl Waiting {
     /// Whether the client has kept the server waiting for a moment.
     fn is_overdue(&self, moment: Duration) -> bool {
         let (socket, age) = (Socket(self.socket), self.since.elapsed());
-        let waits_for_server = || socket.unread() > 0 && socket.has_room();
-        let may_be_late = self.is_first || age >= moment;
-        age >= LONGEST_STAY
-            || may_be_late
-                && since_last_sent(self.socket).unwrap_or(age) >= moment
-                && !waits_for_server()
+        if socket.unread() > 0 && socket.has_room() {
+            // It is waiting for the server, such as in line for another room.
+            return !self.is_first && age >= LONGEST_STAY;
+        }
+        let silence = since_last_sent(self.socket).unwrap_or(age);
+        age >= LONGEST_STAY || silence >= moment && (self.is_first || age >= moment)
     }
 
     fn shut_down(&mut self) {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::lobby::{Guest, Lobby, MOMENT, Room, Ticket};
+use super::lobby::{Guest, LONG_MOMENT, Lobby, Room, Ticket};
 use super::peer_proxy;
 use super::plain_connections::Plain;
 use super::stream::{Binding, Proof, Protocol, Stream};
@@ -33,8 +33,6 @@ const RELOAD_EVERY: Duration = Duration::from_secs(10);
 const HANDSHAKE: u8 = 0x16;
 /// The most memory that TLS adds to an unidentified connection. A handshake message can have 64 KiB.
 const TLS_BYTES: u64 = 80 << 10;
-/// A program that makes many handshakes at once needs longer for each.
-const TLS_MOMENT: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
 pub(crate) struct Gate {
@@ -105,14 +103,9 @@ impl Gate {
         &self.lobby
     }
 
-    /// Opens a room for unidentified connections that can use `bytes` each.
-    pub(crate) fn room(&self, bytes: u64) -> Room {
-        self.lobby.room(bytes, MOMENT)
-    }
-
-    /// Opens a room for those that use TLS in addition.
+    /// Opens a room for connections in the TLS handshake, which can use `bytes` each beside that.
     pub(crate) fn tls_room(&self, bytes: u64) -> Room {
-        self.lobby.room(bytes + TLS_BYTES, TLS_MOMENT)
+        self.lobby.room(bytes + TLS_BYTES, LONG_MOMENT)
     }
 
     /// Lets a connection in. If it starts with TLS, it moves to `tls_room`. `None` if it has ended.
@@ -128,11 +121,12 @@ impl Gate {
         let address = &guest.address().to_string();
         let enter = async {
             let mut first = [0];
-            match stream.peek(&mut first).await? {
+            match timeout(HANDSHAKE_LIMIT, stream.peek(&mut first)).await?? {
                 0 => Err(io::Error::from(ErrorKind::UnexpectedEof)),
                 _ if first == [HANDSHAKE] && self.port_tls != PortTls::Off => {
                     guest.move_to(tls_room, ticket).await;
-                    let (stream, proof) = self.turns.run(tls.accept(stream, self.protocol)).await?;
+                    let handshake = self.turns.run(tls.accept(stream, self.protocol));
+                    let (stream, proof) = timeout(HANDSHAKE_LIMIT, handshake).await??;
                     Ok((Stream::Encrypted(stream), proof))
                 }
                 _ => {
@@ -142,8 +136,7 @@ impl Gate {
             }
         };
         // In a box, or the task of each connection would keep kilobytes of room for a handshake.
-        let entered = timeout(HANDSHAKE_LIMIT, Box::pin(enter)).await;
-        match entered.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
+        match Box::pin(enter).await {
             Ok(entered) => Some(entered),
             // Monitoring looks whether the port is open.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => None,

@@ -26,7 +26,7 @@ use super::limits::Limits;
 use super::metered::Metered;
 use crate::driver::describe_eviction;
 use crate::net::accept::next_guest;
-use crate::net::lobby::Guest;
+use crate::net::lobby::{Guest, MOMENT};
 use crate::net::stream::{Proof, Stream};
 use crate::net::transport::Gate;
 use crate::os::open_files::{Purpose, has_room};
@@ -39,7 +39,7 @@ pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// Limit on the head of a request, with room for cookies and a Kerberos token.
 const HEAD_BYTES: usize = 64 << 10;
 /// The memory of a connection that has sent nothing.
-const SILENT_BYTES: u64 = 4 << 10;
+const SILENT_BYTES: u64 = 2 << 10;
 /// The most memory that a connection uses while it waits for a request's head, without TLS.
 const UNIDENTIFIED_BYTES: u64 = 96 << 10;
 
@@ -76,7 +76,7 @@ impl Arrival {
             socket: -1,
             hang_up: Arc::default(),
             proof,
-            guest: Gate::open().room(UNIDENTIFIED_BYTES).guest(-1, address),
+            guest: Gate::open().tls_room(UNIDENTIFIED_BYTES).guest(-1, address),
         }
     }
 }
@@ -131,9 +131,9 @@ pub(super) async fn serve(
     silence_limit: Duration,
 ) {
     let routes = routes.into();
-    let silent = gate.room(SILENT_BYTES);
+    let silent = gate.lobby().room(SILENT_BYTES, MOMENT).entrance();
     let rooms = Rc::new((
-        gate.room(UNIDENTIFIED_BYTES),
+        gate.lobby().room(UNIDENTIFIED_BYTES, MOMENT),
         gate.tls_room(UNIDENTIFIED_BYTES),
     ));
     loop {

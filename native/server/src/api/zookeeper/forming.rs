@@ -14,6 +14,7 @@ use super::collect::host_name;
 use super::conn::{HANDSHAKE_LIMIT, linger};
 use super::four_letter_words::{self, Allowed, Facts, MoreFacts};
 use crate::net::accept::next_guest;
+use crate::net::lobby::LONG_MOMENT;
 use crate::net::stream::Stream;
 use crate::net::transport::Gate;
 use crate::os::open_files::Purpose;
@@ -27,7 +28,9 @@ pub(crate) async fn serve_words(
 ) -> Infallible {
     let words = Rc::new(words.clone());
     let (room, tls_room) = (
-        gate.room(UNIDENTIFIED_BYTES),
+        gate.lobby()
+            .room(UNIDENTIFIED_BYTES, LONG_MOMENT)
+            .entrance(),
         gate.tls_room(UNIDENTIFIED_BYTES),
     );
     loop {
