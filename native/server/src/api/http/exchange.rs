@@ -190,7 +190,7 @@ impl Exchange {
 
         // Only requests that a limit bounds, and administrators', may keep the server waiting.
         let awaits_client = is_blocked || input.awaits_client;
-        if request.access.is_none()
+        if request.access.is_none_or(keeps_ticket)
             || awaits_client && !request.is_exempt && !self.lets_wait(request)
         {
             if taken > 0 && request.access.is_some() {
@@ -298,6 +298,12 @@ impl Reply {
     }
 }
 
+/// Whether requests stay in the lobby, which then bounds how many of their replies exist at once.
+/// No other limit applies to these, and their handlers are quick.
+const fn keeps_ticket(access: Access) -> bool {
+    matches!(access, Access::Metrics)
+}
+
 /// Admits the present request. A client's request for znodes must be within the limits.
 pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
     let admit = |exchange: &Rc<Exchange>| {
@@ -310,7 +316,9 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
         let place = place.transpose()?;
         exchange
             .update(|it| (it.access, it.place, it.is_exempt) = (Some(access), place, is_exempt));
-        exchange.state.borrow_mut().ticket = None;
+        if !keeps_ticket(access) {
+            exchange.state.borrow_mut().ticket = None;
+        }
         Ok(())
     };
     EXCHANGE.try_with(admit).unwrap_or(Ok(()))
