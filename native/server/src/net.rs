@@ -12,3 +12,4 @@ pub(crate) mod throttle;
 #[cfg_attr(not(feature = "tls"), path = "net/tls_absent.rs")]
 pub mod tls;
 pub(crate) mod transport;
+pub(crate) mod websocket_frame;

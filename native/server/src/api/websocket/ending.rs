@@ -12,10 +12,11 @@ use super::Client;
 use super::frames::{self, CLOSE, Violation};
 use crate::api::transfer::Broken;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, closes_at_once};
+use crate::net::websocket_frame::CONTROL_BYTES;
 use crate::telemetry::incidents::{Incident, note};
 
 /// A close frame has room for this much of a reason.
-const MOST_REASON_BYTES: usize = 123;
+const MOST_REASON_BYTES: usize = CONTROL_BYTES - 2;
 
 /// Why a connection ends.
 pub(super) enum End {

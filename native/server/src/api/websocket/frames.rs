@@ -5,8 +5,11 @@ use std::io::Cursor;
 
 use bytes::{Buf, Bytes, BytesMut};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
+use tokio_tungstenite::tungstenite::protocol::Role;
 use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Control, Data, OpCode};
+
+use crate::net::websocket_frame::{apply_mask, check};
 
 pub(crate) const TEXT: OpCode = OpCode::Data(Data::Text);
 pub(crate) const BINARY: OpCode = OpCode::Data(Data::Binary);
@@ -14,7 +17,6 @@ pub(crate) const PING: OpCode = OpCode::Control(Control::Ping);
 pub(crate) const PONG: OpCode = OpCode::Control(Control::Pong);
 pub(crate) const CLOSE: OpCode = OpCode::Control(Control::Close);
 
-const MOST_CONTROL_BYTES: usize = 125;
 /// A second copy of a payload above this size matters to the memory budget.
 const LONG_BYTES: usize = 4 << 20;
 
@@ -94,32 +96,15 @@ impl Frame {
         matches!(self.header.opcode, OpCode::Control(_))
     }
 
-    /// The rules of RFC 6455 for a single frame from a client.
     fn check(&self) -> Result<(), Violation> {
-        let header = &self.header;
-        if header.rsv1 || header.rsv2 || header.rsv3 {
-            Err("it uses an extension that was not negotiated")
-        } else if header.mask.is_none() {
-            Err("it sent a frame without a mask")
-        } else if self.is_control() && (!header.is_final || self.length > MOST_CONTROL_BYTES) {
-            Err("it sent a long or fragmented control frame")
-        } else {
-            Ok(())
-        }
+        check(&self.header, self.length, Role::Server)
     }
 
     /// Takes the frame, which is at the start of `bytes`, and returns its payload.
     fn take(&self, bytes: &mut BytesMut) -> BytesMut {
         bytes.advance(self.start);
         let mut payload = bytes.split_to(self.length);
-        let mask = self.header.mask.unwrap_or_default();
-        let (words, rest) = payload.as_chunks_mut::<4>();
-        for word in words {
-            *word = (u32::from_ne_bytes(*word) ^ u32::from_ne_bytes(mask)).to_ne_bytes();
-        }
-        rest.iter_mut()
-            .zip(mask)
-            .for_each(|(byte, key)| *byte ^= key);
+        apply_mask(&mut payload, self.header.mask);
         payload
     }
 }
@@ -243,8 +228,8 @@ mod tests {
 
     use proptest::prelude::*;
     use proptest::test_runner::{Config, RngSeed};
+    use tokio_tungstenite::tungstenite::protocol::WebSocketContext;
     use tokio_tungstenite::tungstenite::protocol::frame::Frame as Theirs;
-    use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketContext};
     use tokio_tungstenite::tungstenite::{self, Error};
 
     use super::*;

@@ -18,6 +18,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Control, Data, OpCode};
 
 use super::held::{Held, Total};
+use crate::net::websocket_frame::{apply_mask, check};
 
 /// Size of the read buffer. Longer payloads bypass it.
 pub(in crate::peer) const READ_BYTES: usize = 16 << 10;
@@ -28,8 +29,6 @@ const WRITE_BYTES: usize = 64 << 10;
 pub(super) const FRAGMENT_BYTES: usize = 2 << 20;
 /// What a frame counts for beside its payload, so that a flood of short ones also yields.
 const FRAME_WEIGHT: usize = 2 << 10;
-/// The protocol's limit on the payload of a ping, a pong or a close.
-const CONTROL_BYTES: usize = 125;
 
 /// Both directions of a connection.
 pub(in crate::peer) struct Socket<S> {
@@ -130,10 +129,9 @@ impl<R: AsyncRead + Unpin> Reader<R> {
         self.from.read_exact(&mut bytes[2..end]).await?;
         let parsed = FrameHeader::parse(&mut Cursor::new(&bytes[..end])).map_err(invalid)?;
         let (header, length) = parsed.ok_or(io::ErrorKind::UnexpectedEof)?;
-        if header.rsv1 || header.rsv2 || header.rsv3 || is_masked != (self.role == Role::Server) {
-            return Err(invalid("a frame has a reserved bit, or is wrongly masked"));
-        }
-        Ok((header, length.try_into().unwrap_or(usize::MAX)))
+        let length = length.try_into().unwrap_or(usize::MAX);
+        check(&header, length, self.role).map_err(invalid)?;
+        Ok((header, length))
     }
 
     async fn control(
@@ -142,9 +140,6 @@ impl<R: AsyncRead + Unpin> Reader<R> {
         header: &FrameHeader,
         length: usize,
     ) -> io::Result<Frame> {
-        if length > CONTROL_BYTES || !header.is_final {
-            return Err(invalid("a control frame is too long, or fragmented"));
-        }
         let mut payload = vec![0; length];
         self.from.read_exact(&mut payload).await?;
         apply_mask(&mut payload, header.mask);
@@ -244,18 +239,6 @@ impl<W: AsyncWrite + Unpin> Writer<W> {
         self.to.write_all(&self.buffer).await?;
         self.buffer.clear();
         Ok(())
-    }
-}
-
-fn apply_mask(bytes: &mut [u8], mask: Option<[u8; 4]>) {
-    let Some(mask) = mask else { return };
-    let wide = u128::from(u32::from_ne_bytes(mask)) * 0x1_0000_0001_0000_0001_0000_0001;
-    let (words, rest) = bytes.as_chunks_mut();
-    for word in words {
-        *word = (u128::from_ne_bytes(*word) ^ wide).to_ne_bytes();
-    }
-    for (index, byte) in rest.iter_mut().enumerate() {
-        *byte ^= mask[index % 4];
     }
 }
 
