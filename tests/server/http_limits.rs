@@ -113,6 +113,7 @@ fn reads_and_exports_obey_the_rate_limit() {
         assert!(reply.body.contains("--requests-per-second"), "{reply:?}");
         assert!(reply.head.contains("retry-after: 1"), "{reply:?}");
     }
+    assert!(metric(&cluster.member(0).http, "requests_throttled_total") >= Some(3));
     for _ in 0..5 {
         assert_eq!(
             send(request(&cluster, READ).headers(ADMINISTRATOR)).code,
@@ -148,6 +149,7 @@ fn requests_count_while_in_progress_and_apart_from_sessions() {
         let _sessions = [(); 2].map(|()| Wire::session(&cluster.member(0).zk, 30_000));
         drop((writes, idle));
         wait_until("the places are free", read, |it| it.code == 200);
+        assert_eq!(send(request(&cluster, WRITE)).code, 201);
     }
 }
 

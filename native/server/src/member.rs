@@ -245,7 +245,8 @@ async fn start_node(
     if config.lease_reads {
         clock.keep_within(config.clock_drift_per_mille);
     }
-    let connections = config.connections as usize;
+    // The driver applies this limit, because only it can tell sessions from HTTP requests.
+    let connections = core::mem::replace(&mut config.connections, u32::MAX) as usize;
     let node = load::node(server.data.clone(), config, store.boot, clock.now()).await?;
     let signals = Arc::<DiskStatus>::default();
     let disk = Disk::start(store.wal, store.snapshots, &signals)?;

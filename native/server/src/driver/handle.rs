@@ -88,6 +88,8 @@ pub(super) struct Shared {
     pub(super) disk: Arc<DiskStatus>,
     /// How many client connections there may be.
     limit: usize,
+    /// Each client that does not count towards `limit` holds a clone.
+    uncounted: Rc<()>,
     peer_probe: OnceCell<Box<dyn PeerProbe>>,
     /// What one client may take.
     limits: Cell<ClientLimits>,
@@ -130,7 +132,9 @@ pub(super) struct Queues {
 
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
-    _place: Place,
+    /// Absent for the session of an HTTP request.
+    _place: Option<Place>,
+    _uncounted: Option<Rc<()>>,
     /// The account that its held events are charged to.
     pub(super) account: Option<AccountId>,
     pub(super) turn: Turn,
@@ -236,6 +240,7 @@ impl NodeHandle {
             entry_bytes: Cell::default(),
             disk,
             limit,
+            uncounted: Rc::default(),
             peer_probe: OnceCell::new(),
             limits: Cell::default(),
             addresses: Addresses::default(),
@@ -266,16 +271,38 @@ impl NodeHandle {
     /// # Errors
     /// If there are too many connections.
     pub fn open(&self, address: String, sink: Box<dyn ClientSink>) -> Result<ConnId, TooMany> {
-        let mut clients = self.0.clients.borrow_mut();
-        if self.0.limit <= clients.len() {
+        let uncounted = Rc::strong_count(&self.0.uncounted) - 1;
+        if self.connections().saturating_sub(uncounted) >= self.0.limit {
             return Err(TooMany);
         }
+        let place = self.0.addresses.take_place(&address);
+        Ok(self.add_client(address, sink, Some(place)))
+    }
+
+    /// Opens a connection for one HTTP request, which has been counted apart from sessions.
+    pub(crate) fn open_for_request(&self, address: String, sink: Box<dyn ClientSink>) -> ConnId {
+        self.add_client(address, sink, None)
+    }
+
+    /// The setting `connections`.
+    pub(crate) fn connection_limit(&self) -> usize {
+        self.0.limit
+    }
+
+    fn add_client(
+        &self,
+        address: String,
+        sink: Box<dyn ClientSink>,
+        place: Option<Place>,
+    ) -> ConnId {
+        let mut clients = self.0.clients.borrow_mut();
         let mut queues = self.0.queues.borrow_mut();
         queues.last_conn = queues.last_conn.next();
         let conn = queues.last_conn;
         let mut client = Client {
             sink,
-            _place: self.0.addresses.take_place(&address),
+            _uncounted: place.is_none().then(|| Rc::clone(&self.0.uncounted)),
+            _place: place,
             account: None,
             turn: Turn::Outside,
             last_input: 0,
@@ -287,7 +314,7 @@ impl NodeHandle {
         queues.push(&mut client, NodeInput::ClientOpened { conn, address });
         clients.insert(conn, client);
         self.0.disk.bell.notify_one();
-        Ok(conn)
+        conn
     }
 
     /// What one client may take.

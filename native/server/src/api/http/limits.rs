@@ -29,7 +29,7 @@ enum Sender {
 #[derive(Default)]
 pub(super) struct Limits {
     site: Option<Rc<Site>>,
-    in_progress: Cell<u32>,
+    in_progress: Cell<usize>,
     by_address: RefCell<BTreeMap<IpAddr, u32>>,
     rates: RefCell<Rates>,
     waiting_bytes: Cell<usize>,
@@ -60,10 +60,7 @@ impl Limits {
         address: SocketAddr,
         subject: Option<Arc<str>>,
     ) -> Result<Place, Refusal> {
-        let (connections, rate) = hub.with_view(|view| {
-            let settings = view.settings();
-            (settings.connections, settings.requests_per_second)
-        });
+        let rate = hub.with_view(|view| view.settings().requests_per_second);
         let reject = |incident, code, why: &str| {
             note(incident, || {
                 format!("rejected a request from {address}: {why}")
@@ -71,7 +68,7 @@ impl Limits {
             Err(Refusal::new(code, "UNAVAILABLE", why).closing())
         };
         let (ip, mut by_address) = (address.ip(), self.by_address.borrow_mut());
-        if self.in_progress.get() >= connections {
+        if self.in_progress.get() >= hub.connection_limit() {
             let code = StatusCode::SERVICE_UNAVAILABLE;
             return reject(Incident::TooManyConnections, code, TOO_MANY_CLIENTS);
         }

@@ -399,7 +399,7 @@ fn state(view: View<'_>, metrics: &mut Metrics) {
         "counter",
         "requests_throttled_total",
         "Requests rejected because the clients of one identity exceeded --requests-per-second.",
-        view.refused_by_rate(),
+        view.refused_by_rate() + count(Incident::Throttled),
     );
     let seconds = format!("{}.{:03}", ahead / 1_000, ahead % 1_000);
     let help = "How far the log's timestamps are ahead of this machine's clock.";

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use crate::api::http::input::Caller;
 use crate::api::http::refusal::Refusal;
-use crate::api::refusal_cause::{self, TOO_MANY_CLIENTS};
+use crate::api::refusal_cause;
 use crate::driver::{ClientSink, NodeHandle};
 
 /// Time in which the cluster must answer one request.
@@ -66,9 +66,7 @@ impl Visit {
             proofs,
         } = caller;
         let (sender, replies) = mpsc::unbounded_channel();
-        let conn = hub
-            .open(address, Box::new(Sink(sender)))
-            .map_err(|_| Refusal::unavailable(TOO_MANY_CLIENTS))?;
+        let conn = hub.open_for_request(address, Box::new(Sink(sender)));
         for identity in verified {
             hub.identify(conn, identity);
         }
