@@ -134,12 +134,17 @@ impl Output for Length {
 }
 
 fn escaped_length(text: &str) -> usize {
-    let length = |byte| match byte {
-        b'"' | b'\\' | b'\x08' | b'\x0c' | b'\n' | b'\r' | b'\t' => 2,
-        ..b' ' => 6,
-        _ => 1,
-    };
-    text.bytes().map(length).sum()
+    // Counted in bytes, so that the compiler vectorises it. A chunk's sum fits in one.
+    let added = |chunk: &[u8]| usize::from(chunk.iter().map(added_by_escape).sum::<u8>());
+    let (chunks, rest) = text.as_bytes().as_chunks::<32>();
+    text.len() + chunks.iter().map(|chunk| added(chunk)).sum::<usize>() + added(rest)
+}
+
+fn added_by_escape(byte: &u8) -> u8 {
+    // No `match`, whose branches would prevent that.
+    let is_short_control = (8..=13).contains(byte) & (*byte != 11);
+    let is_short = is_short_control | (*byte == b'"') | (*byte == b'\\');
+    u8::from(is_short) + 5 * u8::from((*byte < b' ') & !is_short)
 }
 
 impl Output for String {
@@ -148,14 +153,15 @@ impl Output for String {
     }
 
     fn escaped(&mut self, mut text: &str) {
-        // Most names need no escapes, and so no allocation.
-        if text.len() <= PIECE_BYTES && escaped_length(text) == text.len() {
-            return self.push_str(text);
-        }
         while !text.is_empty() {
             let end = text.floor_char_boundary(PIECE_BYTES);
-            let quoted = super::write(&&text[..end]);
-            self.push_str(&quoted[1..quoted.len() - 1]);
+            let piece = &text[..end];
+            if escaped_length(piece) == end {
+                self.push_str(piece);
+            } else {
+                let quoted = super::write(&piece);
+                self.push_str(&quoted[1..quoted.len() - 1]);
+            }
             text = &text[end..];
         }
     }
@@ -173,6 +179,14 @@ mod tests {
 
     use super::super::answer::outcome;
     use super::*;
+
+    #[test]
+    fn every_character_is_counted_as_serde_json_writes_it() {
+        for character in '\0'..='\u{100}' {
+            let text = String::from(character).repeat(70);
+            assert_eq!(escaped_length(&text) + 2, super::super::write(&text).len());
+        }
+    }
     use crate::request::{Error, Listed, Response, Stat};
 
     #[test]
