@@ -43,11 +43,11 @@ const UNAVAILABLE: Outcome = (
 );
 const OVER_LIMIT: Outcome = (
     429,
-    "The client has sent too many requests per second, or its address has too many in progress.",
+    "The client's address has too many requests in progress.",
 );
 const OVERLOADED: Outcome = (
     503,
-    "The server has too many requests in progress or is not currently serving clients, or the outcome is unknown; the message says why.",
+    "The client is throttled, the server has too many requests in progress or is not currently serving clients, or the outcome is unknown; the message says why.",
 );
 
 /// The errors of every request that only administrators may make.

@@ -43,9 +43,10 @@ impl Refusal {
         self
     }
 
+    /// Not 429, because released clients expect this error with the status of a throttled write.
     pub(super) fn throttled(why: String) -> Self {
         Self::new(
-            StatusCode::TOO_MANY_REQUESTS,
+            StatusCode::SERVICE_UNAVAILABLE,
             Error::ThrottledOp.name(),
             why,
         )
@@ -119,7 +120,8 @@ impl IntoResponse for Refusal {
             message: self.message,
             admins_only: self.admins_only,
         };
-        let is_over_limit = self.code == StatusCode::TOO_MANY_REQUESTS;
+        let is_over_limit =
+            self.code == StatusCode::TOO_MANY_REQUESTS || self.error == Error::ThrottledOp.name();
         let retry = is_over_limit.then_some([(header::RETRY_AFTER, "1")]);
         let close = self.closes.then_some([(header::CONNECTION, "close")]);
         (self.code, retry, close, Json(body)).into_response()
