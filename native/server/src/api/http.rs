@@ -117,7 +117,7 @@ pub(crate) async fn serve_behind(
         .layer(Extension(stage))
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle.clone());
-    let router = origins::with_cors(router, &handle.security.allowed_origins);
+    let router = origins::restrict(router, &handle.security.allowed_origins);
     let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
     let only_at = side.main_address.map(|address| (address, commands.clone()));
     let routes = port::Routes::from(router.clone()).only_at(only_at);

@@ -27,10 +27,10 @@ impl OpenConnection {
     pub(super) fn new(protocol: ClientProtocol, is_encrypted: bool) -> Self {
         // The idle costs in docs/deploy.md, less the session, which every member counts.
         let bytes = match (protocol, is_encrypted) {
-            (ClientProtocol::ZooKeeper, false) => 4_000,
-            (ClientProtocol::ZooKeeper, true) => 12_100,
-            (ClientProtocol::WebSocket, false) => 4_000,
-            (ClientProtocol::WebSocket, true) => 12_100,
+            (ClientProtocol::ZooKeeper, false) => 4_700,
+            (ClientProtocol::ZooKeeper, true) => 12_500,
+            (ClientProtocol::WebSocket, false) => 3_500,
+            (ClientProtocol::WebSocket, true) => 11_200,
         };
         CONNECTIONS.fetch_add(1, Ordering::Relaxed);
         CONNECTION_BYTES.fetch_add(bytes, Ordering::Relaxed);

@@ -154,7 +154,6 @@ impl Account {
 
     /// Like [`Self::may_read`], for a connection that has one request at a time. The bytes count as
     /// expected until the next report.
-    #[allow(dead_code)]
     pub(crate) fn may_build(&self, bytes: usize) -> bool {
         self.admit_read(bytes, &self.hub.flow(), |accounts| {
             accounts.may_build(self.id, bytes, 0, || self.hub.now())

@@ -10,7 +10,7 @@ use crate::api::framing;
 
 const PREFLIGHT_CACHE: Duration = Duration::from_secs(600);
 
-pub(super) fn with_cors(router: Router, origins: &[String]) -> Router {
+pub(super) fn restrict(router: Router, origins: &[String]) -> Router {
     let router = framing::restrict(router, origins);
     if origins.is_empty() {
         return router;
