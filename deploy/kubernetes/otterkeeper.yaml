@@ -196,10 +196,12 @@ spec:
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
           resources:
             requests:
               cpu: 500m
