@@ -5,12 +5,14 @@
 //! | `check` | the members and their disks | Raft's safety, after every event |
 //! | `oracle` | the calls and replies of clients | ZooKeeper's promises |
 //! | `judge`, `linearizability` | the same, as a history | that one order explains all replies |
+//! | `leases` | each member's messages and clock | the steps of session leases |
 //! | `monitor` | the cluster over time | the guarantees that span time |
 //!
 //! `property` names what is checked.
 
 pub(super) mod check;
 pub mod judge;
+pub(super) mod leases;
 pub mod linearizability;
 pub(super) mod monitor;
 pub(super) mod oracle;

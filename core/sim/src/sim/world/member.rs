@@ -21,6 +21,7 @@ use crate::node::{Node, NodeInput, NodeOutput, Note, ReadNow, SnapshotImage, Vie
 use crate::raft::halt::Halt;
 use crate::sim::hard_paths::Trail;
 use crate::sim::hash::mix;
+use crate::sim::verify::leases::Leases;
 use crate::sim::verify::monitor::Observed;
 use crate::sim::{
     ClientId, DiskProfile, End, EventDetail, Finding, LossReason, Packet, PacketBody, Property,
@@ -49,6 +50,7 @@ pub(crate) struct Member {
     /// The newest feature level that the member's version supports.
     pub(crate) level: u32,
     pub(crate) observed: Observed,
+    pub(crate) leases: Leases,
     pub(crate) trail: Trail,
     /// Whether the disk was put back from an older copy, so that votes and acknowledgements are lost.
     pub(crate) forgetful: bool,
@@ -62,6 +64,7 @@ impl Member {
             replica,
             level: FEATURE_LEVEL,
             observed: Observed::new(now),
+            leases: Leases::default(),
             trail: Trail::default(),
             notices: Vec::new(),
             forgetful: false,
@@ -203,6 +206,7 @@ impl Sim {
                 member.node = Some(node);
                 member.calls = 0;
                 member.observed = observed;
+                member.leases = Leases::default();
                 member.notices = notices;
                 member.machine.restart();
                 if self.config.record {
@@ -491,6 +495,11 @@ impl Sim {
                     if let Err(place) = member.touched.binary_search(&conn) {
                         member.touched.insert(place, conn);
                     }
+                    let shown = member.clock.at(now);
+                    let checked = member.leases.check_output(shown, node.view(), conn);
+                    if self.checks_leases() {
+                        self.judge_leases(id, checked);
+                    }
                     if self.config.checks {
                         self.shown(id, reply.zxid);
                     }
@@ -534,6 +543,7 @@ impl Sim {
     pub(crate) fn call(&mut self, id: NodeId, mut inputs: Vec<NodeInput>) {
         let now = self.now;
         let place = place_of(id);
+        let checks_leases = self.checks_leases();
         let mut out = core::mem::take(&mut self.out);
         let Some(member) = self.members.get_mut(place) else {
             return;
@@ -550,6 +560,11 @@ impl Sim {
         inputs.iter().for_each(|input| self.sent.insert(input));
         let record = self.config.record.then(|| inputs.clone());
         let shown = member.clock.at(now);
+        if checks_leases {
+            inputs
+                .iter()
+                .for_each(|it| member.leases.receive(shown, it));
+        }
         node.handle(shown, inputs, &mut out);
         member.due = member.clock.when(node.deadline());
         member.calls += 1;
@@ -574,6 +589,10 @@ impl Sim {
         }
         let since = member.disk.oldest().unwrap_or(now);
         let stall = member.observed.stall_limit(since, node.view(), now);
+        if checks_leases {
+            let checked = member.leases.check_step(shown, node.view(), &out);
+            self.judge_leases(id, checked);
+        }
         if self.config.checks
             && let Some(view) = self.members[place].view()
         {

@@ -8,7 +8,8 @@ use crate::base::id::{NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::node::{NodeInput, View};
 use crate::sim::verify::monitor::{SLOW_ELECTION, SLOWEST_SYNC, serves};
-use crate::sim::{FIRST_WORKER, Property, Sim, SimAction};
+use crate::sim::{End, FIRST_WORKER, Packet, PacketBody, Property, Sim, SimAction};
+use crate::wire::message::PeerMessage;
 
 /// The time that a majority on healthy disks has to settle on a leader.
 const ELECTION: Span = Span::from_ms(15_000);
@@ -28,6 +29,8 @@ pub enum Lasting {
     CutOffAndPaused,
     /// No message of the member arrives.
     Mute,
+    /// Messages reach the member up to 2 s late, and then none of its own arrives.
+    LateAndMute,
     /// No message reaches the member.
     Deaf,
     HungDisk,
@@ -44,12 +47,13 @@ pub enum Lasting {
 }
 
 impl Lasting {
-    pub(super) const ALL: [Self; 14] = [
+    pub(super) const ALL: [Self; 15] = [
         Self::Crash,
         Self::Pause,
         Self::CutOff,
         Self::CutOffAndPaused,
         Self::Mute,
+        Self::LateAndMute,
         Self::Deaf,
         Self::HungDisk,
         Self::HungAndCutOff,
@@ -109,7 +113,7 @@ impl Ordeal<'_> {
         }
         let clings = |view: View<'_>| match fault {
             // Only a lease shows that the leader does not hear this member.
-            Lasting::Mute => serves(view) && self.sim.has_leases(),
+            Lasting::Mute | Lasting::LateAndMute => serves(view) && self.sim.has_leases(),
             Lasting::CutOff | Lasting::Deaf | Lasting::HungAndCutOff => {
                 serves(view) || view.leader().is_some()
             }
@@ -123,7 +127,9 @@ impl Ordeal<'_> {
             return self.fail(Property::StalledMemberLetsGo, text);
         }
         let was_dropped = disconnects < self.sim.contenders[WAITER].disconnects;
-        if is_bystander && was_dropped && gap <= SHORT_ELECTION && fault.disables() && !is_slow {
+        // Late messages can stop writes before `gap` is measured.
+        let is_short = gap <= SHORT_ELECTION && fault != Lasting::LateAndMute;
+        if is_bystander && was_dropped && is_short && fault.disables() && !is_slow {
             let text = format!(
                 "writes stopped for only {} ms, but a healthy member lost a client",
                 gap.as_ms()
@@ -146,6 +152,10 @@ impl Ordeal<'_> {
                 self.twice(SimAction::Isolate(node), SimAction::Pause(node))?
             }
             Lasting::Mute => others.iter().map(|to| cut((node, *to))).collect(),
+            Lasting::LateAndMute => {
+                self.delay_messages(node, &others)?;
+                others.iter().map(|to| cut((node, *to))).collect()
+            }
             Lasting::Deaf => others.iter().map(|from| cut((*from, node))).collect(),
             Lasting::HungDisk => Vec::from([SimAction::FreezeDisk(node)]),
             Lasting::HungAndCutOff => {
@@ -191,6 +201,35 @@ impl Ordeal<'_> {
         let pause = Span::from_ms(self.rng.between(100, 2_000));
         self.pass(pause)?;
         Ok(Vec::from([then]))
+    }
+
+    /// Delays the next confirmation of a member's leases, or else all messages to it. Returns when
+    /// the first of them is due.
+    fn delay_messages(&mut self, node: NodeId, others: &[NodeId]) -> Flow {
+        let late = Span::from_ms(self.rng.between(200, 2_000));
+        let confirmation = |sim: &Sim| {
+            let is_confirmation = |it: &&Packet| {
+                matches!(&it.cargo, PacketBody::Peer(message)
+                    if matches!(**message, PeerMessage::Renewed { .. }))
+            };
+            let mut inbound = sim.packets().filter(|it| it.to == End::Node(node));
+            inbound.find(is_confirmation).map(|it| it.id)
+        };
+        // A confirmation is in flight for less than a tick.
+        let until = self.sim.now() + Span(TIMEOUT.0 / 2);
+        while confirmation(self.sim).is_none() && self.sim.now() < until && self.sim.step_event() {}
+        if let Some(flight) = confirmation(self.sim)
+            && self.rng.chance(700)
+        {
+            let by = late;
+            self.sim.intervene(&SimAction::DelayFlight { flight, by });
+        } else {
+            for from in others {
+                let (link, min, max) = (Some((*from, node)), late, late);
+                self.sim.intervene(&SimAction::Delay { link, min, max });
+            }
+        }
+        self.pass(late)
     }
 
     /// Sets a member's clock a day ahead, and offers it the leadership in every way.
