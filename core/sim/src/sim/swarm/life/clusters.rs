@@ -23,6 +23,7 @@ use crate::sim::{ClientId, FIRST_WORKER, LinkProfile, Sim, SimAction, SimSetting
 
 /// The client that deletes what an earlier cluster's workload has left.
 const SWEEPER: ClientId = ClientId(2);
+const LINK: LinkProfile = LinkProfile::new(1, 5);
 const OPS_PER_SECOND: u32 = 8;
 /// Three rivals for a lock, and the writer of the znode that the Java clients watch.
 const CONTENDERS: [(Library, Task); 4] = [
@@ -89,7 +90,7 @@ impl World {
     fn new_cluster(&mut self, founders_disk: &Disk) -> Sim {
         let mut config = SimSettings::as_shipped(SERVERS.len() as u8);
         (config.start, config.log, config.planted) = (self.now, false, self.flaw);
-        (config.link, config.disk) = (LinkProfile::new(1, 5), FAST_DISK);
+        (config.link, config.disk) = (LINK, FAST_DISK);
         config.node.container_check = super::server::CONTAINER_CHECK;
         config.shares = Vec::from([AMPLE_SHARE]);
         let snapshot = founders_disk.image().snapshot;
@@ -164,6 +165,8 @@ impl World {
         let sim = self.main_sim()?;
         // Their writes would keep the members from ever being level.
         sim.contenders.clear();
+        // The deadline assumes fast links, and a distant learner may still need a whole snapshot.
+        sim.net.tune(None, |link| *link = LINK);
         let failure = converge(sim, &mut Gathered::default());
         let last_calls = sim.callers().filter_map(|id| sim.history(id).last());
         self.outcome.calls = last_calls.map(|call| call.tag).sum();

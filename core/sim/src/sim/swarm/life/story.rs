@@ -412,3 +412,32 @@ impl World {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// With the small parts of a life, the copy would miss the deadline on the learner's own link.
+    #[test]
+    fn a_life_may_end_while_a_distant_learner_receives_a_snapshot() {
+        let live = |world: &mut World| {
+            let [founder, learner, ..] = SERVERS;
+            world.want_founders(&[founder]);
+            // An imported cluster has no log from the start, so each new member needs a snapshot.
+            world.import(&[founder])?;
+            world.settle()?;
+            world.add_ballast(founder)?;
+            world.admin(founder, Admin::TakeSnapshot);
+            world.want(MemberRole::Learner);
+            world.network.delays.insert(learner, Span::from_ms(250));
+            world
+                .work_until(|world| world.view(learner).is_some_and(|it| it.leader().is_some()))?;
+            world.audit()
+        };
+        let mut world = World::new(1, None);
+        world.auto_join = false;
+        let flow = live(&mut world);
+        assert_eq!(world.outcome.failure, None);
+        assert!(flow.is_ok());
+    }
+}
