@@ -4,11 +4,13 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use futures_util::future::join_all;
+use otterkeeper_client::dial;
 use otterkeeper_rig::wire::Wire;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Cluster, PATIENCE, Request, http, limit_files, metric, skip_unless_linux, word,
 };
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const DROPPED: &str = "connections_closed_total{reason=\"too_many_unidentified\"}";
 const LEAST_BUDGET: &str = "--memory-bytes=128MiB";
@@ -55,9 +57,7 @@ fn silent_connections_give_up_their_files() {
     cluster.wait_for_peers(0, 2);
 }
 
-#[tokio::test]
-async fn a_storm_of_handshakes_does_not_evict_itself() {
-    let credentials = Credentials::make("storm");
+fn start_with_tls(credentials: &Credentials) -> Cluster {
     let flags = credentials.flags();
     let flags: Vec<_> = flags
         .iter()
@@ -66,6 +66,30 @@ async fn a_storm_of_handshakes_does_not_evict_itself() {
         .collect();
     let cluster = Cluster::launch(1, &flags);
     credentials.wait(&cluster, 0);
+    cluster
+}
+
+#[tokio::test]
+async fn idle_connections_leave_room_for_handshakes() {
+    let credentials = Credentials::make("idle");
+    let (cluster, tls) = (start_with_tls(&credentials), credentials.tls());
+    let address = &cluster.member(0).http;
+    let mut idle = Vec::new();
+    for _ in 0..100 {
+        idle.push(dial(address, Some(&tls)).await.unwrap());
+    }
+    for mut stream in idle {
+        let request = b"GET /healthz HTTP/1.0\r\n\r\n";
+        stream.write_all(request).await.unwrap();
+        stream.flush().await.unwrap();
+        assert_eq!(stream.read_u8().await.expect("it is still open"), b'H');
+    }
+}
+
+#[tokio::test]
+async fn a_storm_of_handshakes_does_not_evict_itself() {
+    let credentials = Credentials::make("storm");
+    let cluster = start_with_tls(&credentials);
     let (request, tls) = (
         Request::new(&cluster.member(0).http, "GET /healthz"),
         credentials.tls(),

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::thread::scope;
 
 use otterkeeper_rig::wire::{error_of, read_frame};
-use otterkeeper_tests::process::{http, metric};
+use otterkeeper_tests::process::{Request, http, metric};
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
@@ -228,6 +228,30 @@ fn requests_above_the_allowance_finish_side_by_side() {
                 }
                 assert!(next_text(&mut socket).contains(r#""ok""#));
             });
+        }
+    });
+}
+
+#[test]
+fn a_websocket_gets_its_backlog_before_the_answer_to_its_close() {
+    let (cluster, _) = start(&[]);
+    let address = &cluster.member(0).http;
+    let mut socket = web_session(narrow(address), address);
+    let get = r#"{"id":2,"op":"get","path":"/a"}"#;
+    socket.write(get.into()).unwrap();
+    socket.close(None).unwrap();
+    assert!(next_text(&mut socket).len() > LARGE);
+    assert!(matches!(socket.read(), Ok(Message::Close(_))));
+}
+
+#[test]
+fn large_writes_over_http_wait_for_their_turn() {
+    let (cluster, _) = start(&[]);
+    let put = Request::new(&cluster.member(0).http, "PUT /api/v1/znodes/a");
+    let put = put.body(vec![b'y'; LARGE]);
+    scope(|scope| {
+        for _ in 0..8 {
+            scope.spawn(|| assert_eq!(put.send().unwrap().code, 200));
         }
     });
 }

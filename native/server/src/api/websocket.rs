@@ -144,6 +144,7 @@ pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Secur
         decoding: None,
         out,
         held: None,
+        ending: None,
         has_session: false,
         pause: PauseTimer::default(),
         chosen: false,
@@ -180,6 +181,8 @@ struct Client {
     decoding: Option<(JoinHandle<Decoded>, usize)>,
     out: Rc<RefCell<Outbox>>,
     held: Option<Box<Held>>,
+    /// Why the connection ends once its backlog is written.
+    ending: Option<Box<End>>,
     /// The deadline for opening a session. Afterwards, the time of the next prompt.
     timer: Pin<Box<Sleep>>,
     has_session: bool,
@@ -202,9 +205,8 @@ struct Held {
 
 impl Client {
     /// Frees everything that closing the connection does not need.
-    fn into_parts(self) -> (Box<dyn Upgraded>, Option<Socket>, Outbox) {
-        let out = self.out.replace(Outbox::new(self.hub.open_window()));
-        (self.stream, self.tcp, out)
+    fn into_stream(self) -> (Box<dyn Upgraded>, Option<Socket>) {
+        (self.stream, self.tcp)
     }
 
     fn submit(&mut self, message: Message) -> Result<(), End> {

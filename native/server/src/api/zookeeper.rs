@@ -171,11 +171,11 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
     let Some(server) = monitor.0.get().cloned() else {
         return;
     };
-    let (room, tls_room) = (
+    let (room, tls_rooms) = (
         gate.lobby()
             .room(UNIDENTIFIED_BYTES, LONG_MOMENT)
             .entrance(),
-        gate.tls_room(UNIDENTIFIED_BYTES),
+        gate.tls_rooms(),
     );
     loop {
         let (stream, mut guest, mut ticket) =
@@ -184,11 +184,11 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
             continue;
         }
         let (gate, server) = (Rc::clone(&gate), Rc::clone(&server));
-        let tls_room = tls_room.clone();
+        let tls_rooms = tls_rooms.clone();
         spawn_local(async move {
             let address = guest.address().to_string();
             let entered = gate
-                .enter(stream, (&mut guest, &mut ticket), &tls_room)
+                .enter(stream, (&mut guest, &mut ticket), &tls_rooms)
                 .await;
             let Some((stream, proof)) = entered else {
                 return;

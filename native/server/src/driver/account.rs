@@ -185,6 +185,15 @@ impl Account {
         is_admitted
     }
 
+    /// Gives up the read that waits, if there is one.
+    pub(crate) fn stop_waiting(&self) {
+        if self.was_read_refused.replace(false) {
+            let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
+            accounts.stop_waiting(self.id);
+            self.ring_if_contended(accounts);
+        }
+    }
+
     /// Whether the next read waits for other connections, which can take long.
     #[inline]
     pub(crate) fn is_read_waiting(&self) -> bool {

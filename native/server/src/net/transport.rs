@@ -31,8 +31,19 @@ const RELOAD_EVERY: Duration = Duration::from_secs(10);
 /// The first byte of every TLS connection. No HTTP request begins with it, and no packet of ZooKeeper's protocol is so
 /// long.
 const HANDSHAKE: u8 = 0x16;
-/// The most memory that TLS adds to an unidentified connection. A handshake message can have 64 KiB.
-const TLS_BYTES: u64 = 80 << 10;
+/// The most memory that a handshake uses. One of its messages can have 64 KiB.
+const HANDSHAKE_BYTES: u64 = 80 << 10;
+/// What a connection uses after its handshake, with an ordinary request.
+const ESTABLISHED_BYTES: u64 = 24 << 10;
+/// Newcomers wait this long at most for idle connections. Members and `doctor` give up after 2 s.
+const ESTABLISHED_MOMENT: Duration = Duration::from_secs(1);
+
+/// Where a port's connections with TLS wait to be identified. Idle ones delay no handshake.
+#[derive(Clone)]
+pub(crate) struct TlsRooms {
+    handshake: Room,
+    established: Room,
+}
 
 #[derive(Clone)]
 pub(crate) struct Gate {
@@ -103,17 +114,19 @@ impl Gate {
         &self.lobby
     }
 
-    /// Opens a room for connections in the TLS handshake, which can use `bytes` each beside that.
-    pub(crate) fn tls_room(&self, bytes: u64) -> Room {
-        self.lobby.room(bytes + TLS_BYTES, LONG_MOMENT)
+    pub(crate) fn tls_rooms(&self) -> TlsRooms {
+        TlsRooms {
+            handshake: self.lobby.room(HANDSHAKE_BYTES, LONG_MOMENT),
+            established: self.lobby.room(ESTABLISHED_BYTES, ESTABLISHED_MOMENT),
+        }
     }
 
-    /// Lets a connection in. If it starts with TLS, it moves to `tls_room`. `None` if it has ended.
+    /// Lets a connection in. If it starts with TLS, it moves through `rooms`. `None` if it has ended.
     pub(crate) async fn enter(
         &self,
         stream: TcpStream,
         (guest, ticket): (&mut Guest, &mut Ticket),
-        tls_room: &Room,
+        rooms: &TlsRooms,
     ) -> Option<(Stream, Proof)> {
         let Some(tls) = &self.tls else {
             return Some((Stream::Plain(stream), Proof::default()));
@@ -124,9 +137,10 @@ impl Gate {
             match timeout(HANDSHAKE_LIMIT, stream.peek(&mut first)).await?? {
                 0 => Err(io::Error::from(ErrorKind::UnexpectedEof)),
                 _ if first == [HANDSHAKE] && self.port_tls != PortTls::Off => {
-                    guest.move_to(tls_room, ticket).await;
+                    guest.move_to(&rooms.handshake, ticket).await;
                     let handshake = self.turns.run(tls.accept(stream, self.protocol));
                     let (stream, proof) = timeout(HANDSHAKE_LIMIT, handshake).await??;
+                    guest.move_to(&rooms.established, ticket).await;
                     Ok((Stream::Encrypted(stream), proof))
                 }
                 _ => {

@@ -76,7 +76,10 @@ impl Arrival {
             socket: -1,
             hang_up: Arc::default(),
             proof,
-            guest: Gate::open().tls_room(UNIDENTIFIED_BYTES).guest(-1, address),
+            guest: Gate::open()
+                .lobby()
+                .room(SILENT_BYTES, MOMENT)
+                .guest(-1, address),
         }
     }
 }
@@ -134,7 +137,7 @@ pub(super) async fn serve(
     let silent = gate.lobby().room(SILENT_BYTES, MOMENT).entrance();
     let rooms = Rc::new((
         gate.lobby().room(UNIDENTIFIED_BYTES, MOMENT),
-        gate.tls_room(UNIDENTIFIED_BYTES),
+        gate.tls_rooms(),
     ));
     loop {
         let (stream, mut guest, mut ticket) = next_guest(&listener, Purpose::Http, &silent).await;
@@ -146,12 +149,12 @@ pub(super) async fn serve(
         let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
         let limits = Rc::clone(&limits);
         spawn_local(async move {
-            let (plain_room, tls_room) = &*rooms;
+            let (plain_room, tls_rooms) = &*rooms;
             let Ok(Ok(1)) = timeout(silence_limit, stream.peek(&mut [0])).await else {
                 return;
             };
             let entered = gate
-                .enter(stream, (&mut guest, &mut ticket), tls_room)
+                .enter(stream, (&mut guest, &mut ticket), tls_rooms)
                 .await;
             let Some((stream, proof)) = entered else {
                 return;

@@ -6,7 +6,7 @@ use otterkeeper_node::wire::json::{self, JsonError};
 
 use super::PONG;
 use super::frames::Message;
-use super::oversized::{read_parts, substitute};
+use super::oversized::{count_parts, substitute};
 use crate::api::parts;
 
 pub(super) enum Decoded {
@@ -31,14 +31,15 @@ impl Decoded {
                 Ok((id, request, seen)) => Self::Request(id, request, text.len(), seen),
                 Err(error) => Self::Refused(error),
             },
-            Message::Binary(bytes)
-                if let Some((id, count)) = read_parts(bytes)
-                    && let Some(sentence) = parts::complaint(count, request_bytes) =>
-            {
-                Self::TooManyParts(id, sentence)
-            }
             Message::Binary(bytes) => {
-                match substitute(bytes, request_bytes).map_or_else(|| decode_client(bytes), Ok) {
+                let substitute = substitute(bytes, request_bytes);
+                if substitute.is_none()
+                    && let Some((id, count)) = count_parts(bytes)
+                    && let Some(sentence) = parts::complaint(count, request_bytes)
+                {
+                    return Self::TooManyParts(id, sentence);
+                }
+                match substitute.map_or_else(|| decode_client(bytes), Ok) {
                     Ok(ClientFrame { id, mut request }) if id != PONG => {
                         // A client cannot vouch for the identity of new members: the node has them identified.
                         if let Request::Reconfig(change) = &mut request {

@@ -125,19 +125,14 @@ impl Client {
                 Some(close_frame(code_of(incident), &why))
             }
         };
-        let (mut stream, tcp, out) = self.into_parts();
-        // A backlog may be written only under a lease, which the node no longer renews.
-        let frame = frame.filter(|_| !out.buffer.is_backlog());
-        // Earlier requests of the client still get their replies.
-        let last = frame.map(|frame| [out.buffer.unsent(), &frame].concat());
-        let is_abrupt = out.closing.is_some_and(closes_at_once);
-        drop(out);
-        let must_reset = match last {
-            Some(last) if is_abrupt => timeout(ABRUPT_LIMIT, part(&mut stream, &last))
+        let is_abrupt = self.out.borrow().closing.is_some_and(closes_at_once);
+        let (mut stream, tcp) = self.into_stream();
+        let must_reset = match frame {
+            Some(frame) if is_abrupt => timeout(ABRUPT_LIMIT, part(&mut stream, &frame))
                 .await
                 .is_err(),
-            Some(last) => {
-                let _ = timeout(CLOSING_LIMIT, part(&mut stream, &last)).await;
+            Some(frame) => {
+                let _ = timeout(CLOSING_LIMIT, part(&mut stream, &frame)).await;
                 false
             }
             None => true,

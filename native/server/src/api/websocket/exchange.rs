@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use super::Client;
 use super::ending::End;
+use super::frames::Inbox;
 use crate::api::transfer::{self, BEFORE_SESSION_BYTES, Broken, Sender};
 use crate::net::socket::closes_at_once;
 use crate::telemetry::incidents::Incident;
@@ -49,6 +50,24 @@ impl Client {
 
     /// Returns whether the connection now waits for its client's next request.
     fn advance(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
+        if self.ending.is_none() {
+            match self.exchange(cx) {
+                // Earlier requests of the client still get their replies.
+                Err(end @ (End::Left(_) | End::CutOff(..))) => self.ending = Some(Box::new(end)),
+                other => return other,
+            }
+            (self.inbox, self.held) = (Inbox::default(), None);
+            self.account.finish_request();
+            self.account.stop_waiting();
+        }
+        self.write(cx)?;
+        let is_written = self.out.borrow().buffer.unsent().is_empty();
+        self.ending
+            .take_if(|_| is_written)
+            .map_or(Ok(false), |end| Err(*end))
+    }
+
+    fn exchange(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         loop {
             self.watch_timer(cx)?;
             self.write(cx)?;

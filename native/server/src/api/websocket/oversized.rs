@@ -1,5 +1,5 @@
 //! Binary requests that are refused whatever they contain: writes that exceed `request-bytes`, and
-//! reads with too many parts. They could take 35 times the frame's size, so they are not decoded.
+//! those with too many parts. They could take 35 times the frame's size, so they are not decoded.
 
 use bytes::Bytes;
 use otterkeeper_node::request::{Change, CreateMode, Once, Op, Request};
@@ -15,6 +15,8 @@ const MULTI: u64 = 2;
 const MULTI_READ: u64 = 11;
 const SET_WATCHES: u64 = 14;
 const ONCE: u64 = 17;
+/// The variant index of [`Change::All`].
+const ALL: u64 = 1;
 
 /// If a frame is such a write, returns one of the same length and number, which the node refuses
 /// in its turn. It would create the root, so it could not succeed in any case.
@@ -43,13 +45,17 @@ pub(super) fn substitute(frame: &Bytes, request_bytes: usize) -> Option<ClientFr
     Some(ClientFrame { id, request })
 }
 
-/// The ID of a multi-read or a `SetWatches`, and how many parts it claims to have.
-pub(super) fn read_parts(frame: &[u8]) -> Option<(u64, usize)> {
+/// The ID of a request that has a list of parts, and how many it claims to have.
+pub(super) fn count_parts(frame: &[u8]) -> Option<(u64, usize)> {
     let rest = &mut frame.strip_prefix(&[CLIENT.version])?;
     let length = |rest: &mut &[u8]| usize::try_from(varint(rest)?).ok();
     let id = varint(rest)?;
     match varint(rest)? {
-        MULTI_READ => Some((id, length(rest)?)),
+        MULTI | MULTI_READ => Some((id, length(rest)?)),
+        ONCE => {
+            let (_number, _answered, change) = (varint(rest)?, varint(rest)?, varint(rest)?);
+            Some((id, length(rest).filter(|_| change == ALL)?))
+        }
         SET_WATCHES => {
             let (_zxid, mut paths) = (varint(rest)?, 0);
             // Five lists of paths.
@@ -94,7 +100,15 @@ mod tests {
             persistent: paths(200),
             recursive: paths(4),
         };
+        let ops = vec![Op::delete("/a", -1); 400];
+        let once = Once {
+            number: 300,
+            answered: 7,
+            change: Change::All(ops.clone()),
+        };
         for (request, count) in [
+            (Request::Multi(ops), 400),
+            (Request::Once(once), 400),
             (Request::SetWatches(watches), 207),
             (
                 Request::MultiRead(vec![Read::new(ReadKind::Data, "/a"); 300]),
@@ -103,7 +117,7 @@ mod tests {
         ] {
             assert_eq!(parts::count(&request), count);
             let frame = encode_client(&ClientFrame { id: 500, request });
-            assert_eq!(read_parts(&frame), Some((500, count)));
+            assert_eq!(count_parts(&frame), Some((500, count)));
         }
     }
 

@@ -27,20 +27,20 @@ pub(crate) async fn serve_words(
     words: &Allowed,
 ) -> Infallible {
     let words = Rc::new(words.clone());
-    let (room, tls_room) = (
+    let (room, tls_rooms) = (
         gate.lobby()
             .room(UNIDENTIFIED_BYTES, LONG_MOMENT)
             .entrance(),
-        gate.tls_room(UNIDENTIFIED_BYTES),
+        gate.tls_rooms(),
     );
     loop {
         let (stream, mut guest, mut ticket) =
             next_guest(listener, Purpose::FourLetterWord, &room).await;
-        let tls_room = tls_room.clone();
+        let tls_rooms = tls_rooms.clone();
         let (gate, words) = (Rc::clone(gate), Rc::clone(&words));
         spawn_local(async move {
             let entered = gate
-                .enter(stream, (&mut guest, &mut ticket), &tls_room)
+                .enter(stream, (&mut guest, &mut ticket), &tls_rooms)
                 .await;
             if let Some((stream, proof)) = entered
                 && gate.admit_client(&proof).is_ok()

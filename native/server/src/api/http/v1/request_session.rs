@@ -2,12 +2,13 @@
 //! usually share one write to the disk with those of others.
 
 use core::time::Duration;
+use std::rc::Rc;
 
 use axum::http::StatusCode;
 use otterkeeper_node::base::id::{ConnId, Index, SessionId};
 use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Connect, Error, Reply, Request, WatchEvent};
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 
@@ -20,6 +21,7 @@ use crate::driver::{ClientSink, NodeHandle};
 const REPLY_LIMIT: Duration = Duration::from_secs(10);
 /// The timeout of a session whose server fails before it is closed. The server raises it to its own minimum.
 const TIMEOUT_MS: u32 = 1_000;
+const TOUCH_EVERY: Duration = Duration::from_millis(250);
 
 type Answer = Result<(Reply, Option<RefusalCause>), CloseCause>;
 
@@ -28,10 +30,11 @@ pub(in crate::api::http) struct Visit {
     hub: NodeHandle,
     conn: ConnId,
     replies: mpsc::UnboundedReceiver<Answer>,
+    resumed: Rc<Notify>,
 }
 
 /// The node's end of a [`Visit`]. Its queue has one reply at most, because each request waits for the one before.
-struct Sink(mpsc::UnboundedSender<Answer>);
+struct Sink(mpsc::UnboundedSender<Answer>, Rc<Notify>);
 
 impl ClientSink for Sink {
     fn reply(&mut self, _: u64, reply: Reply) {
@@ -51,6 +54,11 @@ impl ClientSink for Sink {
 
     fn hangup_because(&mut self, cause: CloseCause) {
         let _ = self.0.send(Err(cause));
+        self.resume();
+    }
+
+    fn resume(&mut self) {
+        self.1.notify_one();
     }
 }
 
@@ -66,11 +74,17 @@ impl Visit {
             proofs,
         } = caller;
         let (sender, replies) = mpsc::unbounded_channel();
-        let conn = hub.open_for_request(address, Box::new(Sink(sender)));
+        let resumed = Rc::new(Notify::new());
+        let conn = hub.open_for_request(address, Box::new(Sink(sender, Rc::clone(&resumed))));
         for identity in verified {
             hub.identify(conn, identity);
         }
-        let mut visit = Self { hub, conn, replies };
+        let mut visit = Self {
+            hub,
+            conn,
+            replies,
+            resumed,
+        };
         let connect = Connect {
             session: SessionId(0),
             password: Default::default(),
@@ -93,6 +107,9 @@ impl Visit {
     /// Sends a request and waits for its reply.
     pub(in crate::api::http) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
         let is_connect = matches!(request, Request::Connect(_));
+        if let Request::Write(op) = &request {
+            self.wait_for_room(op.path().len() + op.data_len()).await?;
+        }
         self.hub.request(self.conn, 0, request);
         match timeout(REPLY_LIMIT, self.replies.recv()).await {
             Ok(Some(Ok((reply, cause)))) => self.explained(reply, cause),
@@ -118,6 +135,22 @@ impl Visit {
                 "the cluster did not respond in time: the change may have been applied, so check before you retry",
             )),
         }
+    }
+
+    /// Lets a large write wait for its turn, as on the other protocols.
+    async fn wait_for_room(&self, length: usize) -> Result<(), Refusal> {
+        let turn = async {
+            while length >= self.hub.flow().large && !self.hub.takes_write(self.conn, length) {
+                // The session is short, and must not expire meanwhile.
+                self.hub.touch(self.conn);
+                let _ = timeout(TOUCH_EVERY, self.resumed.notified()).await;
+            }
+        };
+        timeout(REPLY_LIMIT, turn).await.map_err(|_| {
+            Refusal::throttled(
+                "too many writes are waiting to be committed: try again later".into(),
+            )
+        })
     }
 
     /// The reply, or a refusal that names the limit that the request has met.
