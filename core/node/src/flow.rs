@@ -3,29 +3,24 @@
 // See docs/design-rules.md#flow-control.
 
 mod account;
-mod intake;
 mod link_queue;
 mod long_requests;
 mod pause;
 mod pipelines;
 mod send_buffer;
 mod turns;
-mod unsent;
-mod waiting_line;
 mod window;
 mod write_line;
 
 use alloc::vec::Vec;
 
-pub use self::account::{AccountId, Accounts, Action, Eviction, STALL_LIMIT, Totals};
-pub use self::intake::Input;
+pub use self::account::{AccountId, Accounts, Action, Eviction, Input, Output, Totals};
 pub use self::link_queue::{LinkQueue, is_bulk};
 pub use self::long_requests::LongRequests;
 pub use self::pause::{Liveness, Paused};
 pub use self::pipelines::Pipelines;
 pub use self::send_buffer::SendBuffer;
 pub use self::turns::Turns;
-pub use self::unsent::Output;
 pub(crate) use self::window::read_bytes;
 pub use self::window::{NAME_BYTES, Window, reply_bytes};
 pub use self::write_line::{Room, Turn, WriteLine};

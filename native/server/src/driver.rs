@@ -15,6 +15,7 @@ mod disk_status;
 mod farewell;
 mod flow;
 mod handle;
+mod ledger;
 mod limits;
 pub(crate) mod memory;
 mod pause;

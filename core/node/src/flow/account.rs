@@ -2,16 +2,22 @@
 //! to take, and requests that the node does not have yet.
 // See docs/design-rules.md#connection-memory.
 
+mod intake;
+mod unsent;
+mod waiting_line;
+
 use alloc::collections::BTreeMap;
 
-use super::intake::{Input, Intake};
-use super::unsent::{Output, Unsent};
+pub use self::intake::Input;
+use self::intake::Intake;
+pub use self::unsent::Output;
+use self::unsent::Unsent;
 use super::{Limits, Window};
 use crate::base::time::{Span, Time};
 
 /// A client that neither reads its output nor continues its request loses its connection after
 /// this long, even if nobody needs the memory.
-pub const STALL_LIMIT: Span = Span::from_ms(30_000);
+const STALL_LIMIT: Span = Span::from_ms(30_000);
 
 /// Identifies a connection of any protocol, with or without a session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]

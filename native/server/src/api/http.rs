@@ -2,6 +2,7 @@
 //! (`/ws`).
 
 mod admission;
+mod arrival;
 mod client_upgrade;
 mod commands;
 pub(crate) mod config_acl;
@@ -43,13 +44,14 @@ use crate::net::transport::Gate;
 use crate::peer::{self, Channel, NONCE};
 use crate::storage::identity::RandomId;
 
+use self::arrival::Arrival;
 #[doc(hidden)]
 pub use self::guard::wrong_method;
 #[doc(hidden)]
 pub use self::input::from_json;
 #[doc(hidden)]
 pub use self::page::file as page_file;
-use self::port::{Arrival, SILENCE_LIMIT};
+use self::port::SILENCE_LIMIT;
 #[doc(hidden)]
 pub use self::refusal::Refusal;
 pub use self::site::Site;

@@ -4,7 +4,6 @@
 
 use core::cell::Cell;
 use core::task::Waker;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::ConnId;
@@ -15,30 +14,9 @@ use otterkeeper_node::flow::{
 use otterkeeper_node::internal::held_events;
 
 use super::handle::NodeHandle;
+use super::ledger::{Ledger, Task};
 use crate::net::socket::Socket;
 use crate::telemetry::incidents::Incident;
-
-/// The accounts of all connections, and the ways to their tasks.
-pub(super) struct Ledger {
-    pub(super) accounts: Accounts,
-    tasks: BTreeMap<AccountId, Rc<Task>>,
-    last_id: AccountId,
-}
-
-impl Ledger {
-    pub(super) fn new(limits: &Limits) -> Self {
-        Self {
-            accounts: Accounts::new(limits),
-            tasks: BTreeMap::new(),
-            last_id: AccountId(0),
-        }
-    }
-}
-
-struct Task {
-    waker: Waker,
-    eviction: Cell<Option<Eviction>>,
-}
 
 /// One connection's account. Dropping it releases everything.
 pub(crate) struct Account {

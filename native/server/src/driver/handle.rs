@@ -23,10 +23,10 @@ use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 
-use super::account::Ledger;
 use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
+use super::ledger::Ledger;
 use super::limits::{Addresses, ClientLimits, Place};
 use super::traits::{ClientSink, PeerProbe};
 use crate::net::throttle::Turns;

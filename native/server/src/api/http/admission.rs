@@ -8,10 +8,9 @@ use axum::http::{HeaderMap, StatusCode};
 use futures_util::StreamExt;
 use otterkeeper_node::request::Error;
 
+use super::arrival::Arrival;
 use super::exchange;
-use super::guard::is_administrator;
 use super::input::Caller;
-use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, running};
 use crate::security::access_table::Access;
@@ -20,22 +19,15 @@ use crate::telemetry::incidents::{Incident, note};
 /// Limit on the JSON of an administrative request. A real one has less than 200 bytes.
 const JSON_BYTES: usize = 64 << 10;
 
-/// Returns the request with its whole body, or without one if its route takes none.
+/// Returns the request with its whole body, or without one if its route takes none. An exempt
+/// request is outside the client limits.
 pub(super) async fn admit(
-    access: Access,
+    (access, is_exempt): (Access, bool),
     site: &SiteHandle,
     arrival: &Arrival,
     request: Request,
 ) -> Result<Request, Refusal> {
     let (head, body) = request.into_parts();
-    let is_exempt = match access {
-        Access::Read | Access::Write => {
-            arrival.proof.is_member || is_administrator(site, arrival, &head.headers).await?
-        }
-        Access::Everything => true,
-        Access::Administration => site.security.guards_administration(),
-        _ => false,
-    };
     exchange::admit(access, is_exempt)?;
     let body = match access {
         _ if body.is_end_stream() => body,

@@ -11,7 +11,7 @@ use hyper_util::rt::TokioIo;
 use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
 
-use super::port::Arrival;
+use super::arrival::Arrival;
 use super::site::{SiteHandle, running};
 use crate::api::websocket::{self, Accepted, Options};
 use crate::net::accept::turned_away;

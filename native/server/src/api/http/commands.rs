@@ -10,9 +10,9 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
+use super::arrival::Arrival;
 use super::guard::{is_administrator, permit};
 use super::monitoring::OwnPort;
-use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{Site, SiteHandle, may_read, stopping};
 use crate::api::elsewhere;

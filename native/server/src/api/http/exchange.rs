@@ -21,9 +21,9 @@ use otterkeeper_node::flow::{Eviction, Input, Output};
 use otterkeeper_node::request::{self, Read};
 use tokio::time::{Sleep, sleep};
 
+use super::arrival::Arrival;
 use super::limits::{Limits, Place, Waiting};
 use super::metered::Meter;
-use super::port::Arrival;
 use super::refusal::Refusal;
 use crate::driver::Account;
 use crate::net::accept::turned_away;

@@ -15,8 +15,8 @@ use otterkeeper_node::service::machine::Machine;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
+use super::arrival::Arrival;
 use super::input::{Caller, credentials};
-use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_enter, running, text_of};
 use super::{admission, config_acl};
@@ -57,12 +57,16 @@ pub(super) async fn check(
         check_origin(access, &site, headers).await?;
         check_reach(reach, &site, &arrival, headers).await?;
         let clearance = permit(access, &site, &arrival, headers).await?;
-        check_cluster(&site, headers).await.map(|()| clearance)
+        check_cluster(&site, headers).await?;
+        Ok((
+            clearance,
+            is_exempt(access, &site, &arrival, headers).await?,
+        ))
     };
     let admitted = match permitted.await {
-        Ok(clearance) => {
+        Ok((clearance, is_exempt)) => {
             request.extensions_mut().insert(clearance);
-            admission::admit(access, &site, &arrival, request).await
+            admission::admit((access, is_exempt), &site, &arrival, request).await
         }
         Err(refusal) => Err(refusal),
     };
@@ -401,6 +405,23 @@ fn has_token(security: &Security, headers: &HeaderMap) -> bool {
         given.is_some_and(|(scheme, token)| {
             scheme.eq_ignore_ascii_case("bearer") && security.is_admin_token(token.as_bytes())
         })
+    })
+}
+
+/// Whether a request comes from an administrator or a member, whom the client limits spare.
+async fn is_exempt(
+    access: Access,
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<bool, Refusal> {
+    Ok(match access {
+        Access::Read | Access::Write => {
+            arrival.proof.is_member || is_administrator(site, arrival, headers).await?
+        }
+        Access::Everything => true,
+        Access::Administration => site.security.guards_administration(),
+        _ => false,
     })
 }
 

@@ -12,7 +12,7 @@ use otterkeeper_node::request::{Error, Identity};
 use otterkeeper_node::service::path;
 use serde::de::DeserializeOwned;
 
-use super::port::Arrival;
+use super::arrival::Arrival;
 use super::refusal::Refusal;
 use super::site::SiteHandle;
 

@@ -5,7 +5,7 @@ use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use core::pin::pin;
 use core::task::Poll;
 use core::time::Duration;
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::AsRawFd;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -17,17 +17,17 @@ use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 
+use super::arrival::Arrival;
 use super::exchange::{EXCHANGE, Exchange};
 use super::limits::Limits;
 use super::metered::Metered;
 use crate::driver::describe_eviction;
 use crate::net::accept::next_guest;
-use crate::net::lobby::{Guest, MOMENT};
-use crate::net::stream::{Proof, Stream};
+use crate::net::lobby::MOMENT;
+use crate::net::stream::Stream;
 use crate::net::transport::Gate;
 use crate::os::open_files::{Purpose, has_room};
 use crate::telemetry::incidents::note;
@@ -42,47 +42,6 @@ const HEAD_BYTES: usize = 64 << 10;
 const SILENT_BYTES: u64 = 2 << 10;
 /// The most memory that a connection uses while it waits for a request's head, without TLS.
 const UNIDENTIFIED_BYTES: u64 = 96 << 10;
-
-/// The connection that a request came on.
-#[derive(Clone)]
-pub(super) struct Arrival {
-    pub(super) address: SocketAddr,
-    /// Whether it comes from this machine.
-    pub(super) is_local: bool,
-    /// Whether enough open files are left for a client to stay.
-    pub(super) may_stay: bool,
-    /// Whether it came on the port of `--admin-listen`.
-    pub(super) is_for_administrators: bool,
-    /// The connection, which is open for as long as a request on it is handled.
-    pub(super) socket: RawFd,
-    /// Closes the connection, whatever is under way on it.
-    pub(super) hang_up: Arc<Notify>,
-    /// What the client has proved by TLS.
-    pub(super) proof: Proof,
-    /// Gives a WebSocket the ticket that it holds until it is admitted.
-    pub(super) guest: Guest,
-}
-
-#[cfg(test)]
-impl Arrival {
-    /// A local connection without a socket.
-    pub(super) fn local(proof: Proof) -> Self {
-        let address = (Ipv4Addr::LOCALHOST, 1).into();
-        Self {
-            address,
-            is_local: true,
-            may_stay: true,
-            is_for_administrators: false,
-            socket: -1,
-            hang_up: Arc::default(),
-            proof,
-            guest: Gate::open()
-                .lobby()
-                .room(SILENT_BYTES, MOMENT)
-                .guest(-1, address),
-        }
-    }
-}
 
 /// What a port serves.
 pub(super) struct Routes {

@@ -111,8 +111,8 @@ mod tests {
     use hyper_util::service::TowerToHyperService;
     use serde_json::Value;
 
+    use super::super::arrival::Arrival;
     use super::super::guard::wrong_method;
-    use super::super::port::Arrival;
     use super::*;
     use crate::net::stream::Proof;
     use crate::security::access_table::Access;

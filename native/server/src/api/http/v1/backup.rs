@@ -12,9 +12,9 @@ use serde::Deserialize;
 
 use super::request_session::Visit;
 use super::streaming_body::Slot;
+use crate::api::http::arrival::Arrival;
 use crate::api::http::guard::Clearance;
 use crate::api::http::input::{Caller, Params, flag};
-use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
 use crate::driver::backup::file::encode;

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 
 use super::members;
 use crate::api::cluster_report::{Viewer, Wish};
-use crate::api::http::port::Arrival;
+use crate::api::http::arrival::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, stopping};
 use crate::net::accept::turned_away;

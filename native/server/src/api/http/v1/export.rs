@@ -13,8 +13,8 @@ use otterkeeper_node::request::Error;
 use tokio::task::spawn_blocking;
 
 use super::streaming_body::Slot;
+use crate::api::http::arrival::Arrival;
 use crate::api::http::input::{Caller, Params, check_path};
-use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, running};
 use crate::storage::export_format::writer::Frozen;

@@ -13,8 +13,8 @@ use otterkeeper_node::node::{Admin, View};
 
 use super::members;
 use crate::api::cluster_report;
+use crate::api::http::arrival::Arrival;
 use crate::api::http::input::from_json;
-use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, in_text, on_node, running};
 

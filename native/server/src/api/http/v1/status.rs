@@ -21,9 +21,9 @@ use super::members;
 use crate::api::cluster_report::{
     lifecycle, role_name, standing_name, state_without_node, stream_name,
 };
+use crate::api::http::arrival::Arrival;
 use crate::api::http::config_acl;
 use crate::api::http::guard::{is_administrator, may_see_paths};
-use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, check_loaded, running, stopping};
 use crate::api::memory;

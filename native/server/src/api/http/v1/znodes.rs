@@ -15,9 +15,9 @@ use serde_json::Value;
 
 use super::request_session::Visit;
 use crate::api::elsewhere;
+use crate::api::http::arrival::Arrival;
 use crate::api::http::exchange::reserve_reply;
 use crate::api::http::input::{Caller, Params, check_path};
-use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, on_node, running, stopping};
 use crate::driver::Reading;

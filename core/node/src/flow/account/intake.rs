@@ -6,10 +6,10 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::account::STALL_LIMIT;
 use super::waiting_line::WaitingLine;
-use super::{AccountId, Action, Eviction, Limits};
+use super::{AccountId, Action, Eviction, STALL_LIMIT};
 use crate::base::time::{Span, Time};
+use crate::flow::Limits;
 
 /// How long a large request may stand still while others need its memory.
 const CONTENDED_STALL_LIMIT: Span = Span::from_ms(2_000);

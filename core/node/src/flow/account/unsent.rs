@@ -10,11 +10,11 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 
-use super::account::STALL_LIMIT;
 use super::waiting_line::WaitingLine;
-use super::{AccountId, Action, Eviction, Limits};
+use super::{AccountId, Action, Eviction, STALL_LIMIT};
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
+use crate::flow::Limits;
 
 /// How long events may wait if the allowance is only just exceeded.
 const EVENT_GRACE: Span = Span::from_ms(1_000);

@@ -1,0 +1,51 @@
+//! The connection that a request came on.
+
+use core::net::SocketAddr;
+use std::os::fd::RawFd;
+use std::sync::Arc;
+
+use tokio::sync::Notify;
+
+use crate::net::lobby::Guest;
+use crate::net::stream::Proof;
+
+#[derive(Clone)]
+pub(super) struct Arrival {
+    pub(super) address: SocketAddr,
+    /// Whether it comes from this machine.
+    pub(super) is_local: bool,
+    /// Whether enough open files are left for a client to stay.
+    pub(super) may_stay: bool,
+    /// Whether it came on the port of `--admin-listen`.
+    pub(super) is_for_administrators: bool,
+    /// The connection, which is open for as long as a request on it is handled.
+    pub(super) socket: RawFd,
+    /// Closes the connection, whatever is under way on it.
+    pub(super) hang_up: Arc<Notify>,
+    /// What the client has proved by TLS.
+    pub(super) proof: Proof,
+    /// Gives a WebSocket the ticket that it holds until it is admitted.
+    pub(super) guest: Guest,
+}
+
+#[cfg(test)]
+impl Arrival {
+    /// A local connection without a socket.
+    pub(super) fn local(proof: Proof) -> Self {
+        use core::net::Ipv4Addr;
+
+        use crate::net::lobby::{Lobby, MOMENT};
+
+        let address = (Ipv4Addr::LOCALHOST, 1).into();
+        Self {
+            address,
+            is_local: true,
+            may_stay: true,
+            is_for_administrators: false,
+            socket: -1,
+            hang_up: Arc::default(),
+            proof,
+            guest: Lobby::default().room(1, MOMENT).guest(-1, address),
+        }
+    }
+}
