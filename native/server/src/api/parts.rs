@@ -1,7 +1,7 @@
 //! The limit on the operations or paths of one request. Each takes a few bytes to send, and a few
 //! hundred to answer.
 
-use otterkeeper_node::request::Request;
+use otterkeeper_node::request::{Change, Request};
 
 /// Within `request-bytes`, only parts with hardly any path can exceed this.
 fn limit(request_bytes: usize) -> usize {
@@ -11,12 +11,14 @@ fn limit(request_bytes: usize) -> usize {
 /// How many operations or paths a request has.
 pub(super) fn count(request: &Request) -> usize {
     match request {
+        Request::Multi(ops) => ops.len(),
+        Request::Once(once) if let Change::All(ops) = &once.change => ops.len(),
         Request::MultiRead(reads) => reads.len(),
         Request::SetWatches(had) => {
             let one_shot = had.data.len() + had.exist.len() + had.child.len();
             one_shot + had.persistent.len() + had.recursive.len()
         }
-        _ => request.ops().map_or(0, <[_]>::len),
+        _ => 1,
     }
 }
 
