@@ -34,7 +34,7 @@ metadata:
     app.kubernetes.io/version: 0.1.6
 data:
   REPLICAS: "3"
-  TEMPLATE: "b1ea230375a47cf8675d35ada36fa02371dfd889627d5732e48950ab846d80da"
+  TEMPLATE: "aafc258c3a9ef1368ac39709b4c5097e0bcca931b478e50e6ae9045834cbc3dc"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml

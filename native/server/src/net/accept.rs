@@ -1,4 +1,4 @@
-//! Accepts connections on every port. When places in the [lobby](super::lobby) or open files run
+//! Accepts connections on every port. When places in the lobby or open files run
 //! short, the oldest unidentified connection is dropped. Until one has had its moment, newcomers
 //! wait in the listen backlog.
 
