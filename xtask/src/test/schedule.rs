@@ -12,7 +12,8 @@ use super::run::Run;
 use super::steps::{Lane, SEEDS, TestStep};
 use crate::step::{both, in_background, stopped};
 
-/// Returns the command that repeats the steps that failed, did not finish or could not run, if there are any.
+/// Returns the command that repeats the steps that failed, did not finish or could not run, if
+/// there are any.
 pub(super) fn run(plan: &Plan, report: &Report) -> Option<String> {
     let missing = Missing::after_installing(&plan.steps);
     missing.announce();

@@ -26,6 +26,7 @@ fn policy(origins: &[String]) -> HeaderValue {
             policy.extend([" ", origin]);
         }
     }
+    // Only origins that pass `is_plain` were added.
     HeaderValue::try_from(policy).expect("it is printable ASCII")
 }
 

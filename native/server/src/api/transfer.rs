@@ -16,7 +16,8 @@ use crate::telemetry::incidents::Incident;
 
 /// Limit on a request before a session is open. A real one has less than 200 bytes.
 pub(super) const BEFORE_SESSION_BYTES: usize = 4 << 10;
-/// Limit on a request until the client has logged in, if it must. A Kerberos token has up to 64 KiB.
+/// Limit on a request until the client has logged in, if it must. A Kerberos token has up to 64
+/// KiB.
 const BEFORE_LOGIN_BYTES: usize = 128 << 10;
 
 /// Why a connection cannot continue.

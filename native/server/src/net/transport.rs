@@ -121,7 +121,8 @@ impl Gate {
         }
     }
 
-    /// Lets a connection in. If it starts with TLS, it moves through `rooms`. `None` if it has ended.
+    /// Lets a connection in. If it starts with TLS, it moves through `rooms`. `None` if it has
+    /// ended.
     pub(crate) async fn enter(
         &self,
         stream: TcpStream,

@@ -81,6 +81,7 @@ fn fill(mut outline: &str, parts: &[Part<Bytes, Vec<String>>], out: &mut impl Ou
             Part::Data(_) => r#"{"text":""}"#,
             Part::Names(_, empty) => empty,
         };
+        // `visit` emptied each part and found them in the order of the text, so its gap comes next.
         let (before, after) = outline.split_once(empty).expect("each part left a gap");
         out.raw(before);
         outline = after;

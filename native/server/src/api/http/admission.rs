@@ -1,4 +1,5 @@
-//! Admits a request by its head, after the guard has checked its access. Only then is its body read.
+//! Admits a request by its head, after the guard has checked its access. Only then is its body
+//! read.
 
 use core::future::poll_fn;
 

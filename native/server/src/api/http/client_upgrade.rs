@@ -40,7 +40,7 @@ pub(super) async fn accept(
     let upgrade = hyper::upgrade::on(&mut request);
     let ticket = arrival.guest.ticket();
     let started = site.get(move |site| {
-        let hub = running(site)?.clone();
+        let node = running(site)?.clone();
         spawn_local(async move {
             let Ok(upgraded) = upgrade.await else { return };
             let accepted = Accepted {
@@ -52,7 +52,7 @@ pub(super) async fn accept(
                 options,
                 ticket,
             };
-            websocket::run(accepted, hub, security).await;
+            websocket::run(accepted, node, security).await;
         });
         Ok(())
     });

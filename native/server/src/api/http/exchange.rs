@@ -112,8 +112,8 @@ impl Exchange {
 
     /// Opens the account if the server has a node by now. Call it before hyper is polled.
     pub(super) fn prepare(&self, waker: &Waker) {
-        if let Some(hub) = self.limits.node() {
-            self.account.get_or_init(|| hub.open_account(waker));
+        if let Some(node) = self.limits.node() {
+            self.account.get_or_init(|| node.open_account(waker));
         }
     }
 
@@ -310,9 +310,9 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
         let is_limited = matches!(access, Access::Read | Access::Write) && !is_exempt;
         let (limits, arrival) = (&exchange.limits, &exchange.arrival);
         // Without a node, the handler refuses it.
-        let hub = limits.node().filter(|_| is_limited);
+        let node = limits.node().filter(|_| is_limited);
         let place =
-            hub.map(|hub| limits.admit(hub, arrival.address, arrival.proof.subject.clone()));
+            node.map(|node| limits.admit(node, arrival.address, arrival.proof.subject.clone()));
         let place = place.transpose()?;
         exchange
             .update(|it| (it.access, it.place, it.is_exempt) = (Some(access), place, is_exempt));
@@ -328,10 +328,10 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
 pub(super) async fn reserve_reply(read: &Read) -> Result<(), Refusal> {
     let read = request::Request::Read(read.clone());
     let reserve = |exchange: &Rc<Exchange>| {
-        let Some((hub, account)) = exchange.limits.node().zip(exchange.account.get()) else {
+        let Some((node, account)) = exchange.limits.node().zip(exchange.account.get()) else {
             return Poll::Ready(Ok(()));
         };
-        let bytes = hub.reply_bytes(&read).unwrap_or(0);
+        let bytes = node.reply_bytes(&read).unwrap_or(0);
         if exchange.update(|it| it.is_exempt) || account.may_build(bytes) {
             exchange.update(|it| (it.reply, it.waiting) = (Reply::Expected(bytes), None));
             return Poll::Ready(Ok(()));
@@ -372,7 +372,7 @@ pub(super) fn poll_body<T>(
             .limits
             .node()
             .into_iter()
-            .for_each(|hub| hub.receiving(received)),
+            .for_each(|node| node.receiving(received)),
     }
     piece.map(Ok)
 }

@@ -56,11 +56,11 @@ impl Limits {
     /// Counts a request from this address and certificate, unless that would exceed a limit.
     pub(super) fn admit(
         self: &Rc<Self>,
-        hub: &NodeHandle,
+        node: &NodeHandle,
         address: SocketAddr,
         subject: Option<Arc<str>>,
     ) -> Result<Place, Refusal> {
-        let rate = hub.with_view(|view| view.settings().requests_per_second);
+        let rate = node.with_view(|view| view.settings().requests_per_second);
         let reject = |incident, code, why: &str| {
             note(incident, || {
                 format!("rejected a request from {address}: {why}")
@@ -68,18 +68,18 @@ impl Limits {
             Err(Refusal::new(code, "UNAVAILABLE", why).closing())
         };
         let (ip, mut by_address) = (address.ip(), self.by_address.borrow_mut());
-        if self.in_progress.get() >= hub.connection_limit() {
+        if self.in_progress.get() >= node.connection_limit() {
             let code = StatusCode::SERVICE_UNAVAILABLE;
             return reject(Incident::TooManyConnections, code, TOO_MANY_CLIENTS);
         }
-        if by_address.get(&ip).copied().unwrap_or(0) >= hub.limits().connections_per_address {
+        if by_address.get(&ip).copied().unwrap_or(0) >= node.limits().connections_per_address {
             let why = "this address has as many requests in progress as --connections-per-address \
                        permits";
             return reject(Incident::CrowdedAddress, StatusCode::TOO_MANY_REQUESTS, why);
         }
         let sender = subject.map_or(Sender::Address(ip), Sender::Certificate);
-        if rate > 0 && !self.rates.borrow_mut().take(sender, rate, hub.now()) {
-            let why = refusal_cause::of_request(hub, RefusalCause::RateLimit).unwrap_or_default();
+        if rate > 0 && !self.rates.borrow_mut().take(sender, rate, node.now()) {
+            let why = refusal_cause::of_request(node, RefusalCause::RateLimit).unwrap_or_default();
             note(Incident::Throttled, || {
                 format!("rejected a request from {address}: {why}")
             });
@@ -93,7 +93,7 @@ impl Limits {
     /// Lets a connection with buffers of this size wait for its body or for memory, if the budget
     /// has room for that.
     pub(super) fn let_wait(self: &Rc<Self>, bytes: usize) -> Option<Waiting> {
-        let allowance = self.node().and_then(|hub| hub.flow().allowance);
+        let allowance = self.node().and_then(|node| node.flow().allowance);
         let total = self.waiting_bytes.get() + bytes;
         // Four times the allowance is one share of the budget.
         allowance.is_none_or(|it| total / 4 <= it).then(|| {
@@ -120,7 +120,8 @@ impl Drop for Waiting {
     }
 }
 
-/// For each recent sender, the time until which it has used up its rate. That may be a second ahead.
+/// For each recent sender, the time until which it has used up its rate. That may be a second
+/// ahead.
 #[derive(Default)]
 struct Rates {
     used_until: BTreeMap<Sender, Time>,

@@ -41,7 +41,8 @@ impl Decoded {
                 }
                 match substitute.map_or_else(|| decode_client(bytes), Ok) {
                     Ok(ClientFrame { id, mut request }) if id != PONG => {
-                        // A client cannot vouch for the identity of new members: the node has them identified.
+                        // A client cannot vouch for the identity of new members: the node has them
+                        // identified.
                         if let Request::Reconfig(change) = &mut request {
                             change.met.clear();
                         }

@@ -1,5 +1,6 @@
 //! WebSocket frames in the connection's own buffers. The library parses and formats their headers.
-//! Its sockets cannot serve here: they keep their largest buffers for good, and hide what they hold.
+//! Its sockets cannot serve here: they keep their largest buffers for good, and hide what they
+//! hold.
 
 use std::io::Cursor;
 

@@ -242,7 +242,8 @@ impl Connection {
     }
 
     /// Does everything that can be done without waiting. On return the task is registered with the socket, the timer
-    /// and the out-buffer, which can bring more work. Returns whether it waits for the next request.
+    /// and the out-buffer, which can bring more work. Returns whether it waits for the next
+    /// request.
     fn advance(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         self.out.borrow_mut().asleep = None;
         loop {

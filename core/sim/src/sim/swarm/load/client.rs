@@ -106,7 +106,8 @@ impl Client {
         self.in_socket.min(self.speed)
     }
 
-    /// Sends more of a request of this length, of which `sent` bytes have arrived. Returns how much.
+    /// Sends more of a request of this length, of which `sent` bytes have arrived. Returns how
+    /// much.
     pub(super) fn upload(&mut self, sent: usize, length: usize) -> usize {
         let end = length.min(self.stalls_at.unwrap_or(length));
         let bytes = (end - sent).min(self.may_upload);

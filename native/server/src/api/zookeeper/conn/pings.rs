@@ -11,7 +11,8 @@ use super::{Connection, End, READ_BYTES, Stage};
 use crate::api::zookeeper::decode::op;
 use crate::api::zookeeper::encode::Tag;
 
-/// Pings have this xid of their own, so clients accept a pong before the replies to earlier requests.
+/// Pings have this xid of their own, so clients accept a pong before the replies to earlier
+/// requests.
 const PING_XID: i32 = -2;
 const PING: [[u8; 4]; 3] = [
     8_i32.to_be_bytes(),
