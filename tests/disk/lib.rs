@@ -1,10 +1,10 @@
 //! A disk with faults, for servers under test on Linux. A process that `LD_PRELOAD` gives this
 //! library calls the functions here instead of those of the C library. The file that
 //! `OTTERKEEPER_DISK` names says what its disk does meanwhile: `slow 50` for syncs that take 50 ms
-//! longer, `hung` for syncs that wait until the file changes, `hung-data` for the same with
-//! `fdatasync` only, `lies` for syncs that do nothing, `full`, `fails`, `fails-in NAME...`
-//! for writes that fail in folders with these names, or `bad-block INODE OFFSET` for a byte that
-//! `pread` cannot read; anything else means a healthy disk.
+//! longer, `slow-all 50` for reads of files that do so too, `hung` for syncs that wait until the
+//! file changes, `hung-data` for the same with `fdatasync` only, `lies` for syncs that do nothing,
+//! `full`, `fails`, `fails-in NAME...` for writes that fail in folders with these names, or
+//! `bad-block INODE OFFSET` for a byte that `pread` cannot read. Anything else is a healthy disk.
 //!
 //! With `OTTERKEEPER_UNSYNCED`, that folder records what a power cut could take (`unsynced`).
 //! `OTTERKEEPER_SYNC_US` adds a fixed latency to each sync, and costs a benchmark nothing else.
@@ -12,11 +12,13 @@
 
 mod unsynced;
 
+use core::cell::Cell;
 use core::ops::Range;
 use core::time::Duration;
 use std::env;
 use std::ffi::OsString;
 use std::fs::{read_link, read_to_string};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::thread::sleep;
 
@@ -31,15 +33,50 @@ static LATENCY: LazyLock<Duration> = LazyLock::new(|| {
     Duration::from_micros(us)
 });
 
+thread_local! {
+    /// Whether this thread is in a file call that the library makes for itself.
+    static IS_OWN_CALL: Cell<bool> = const { Cell::new(false) };
+}
+
+/// The library's own file calls come back to the functions here, and must meet no faults.
+fn own_calls<T>(calls: impl FnOnce() -> T) -> T {
+    let before = IS_OWN_CALL.replace(true);
+    let result = calls();
+    IS_OWN_CALL.set(before);
+    result
+}
+
 fn state() -> String {
     let file = SWITCH.as_ref();
-    file.and_then(|file| read_to_string(file).ok())
+    file.and_then(|file| own_calls(|| read_to_string(file).ok()))
         .unwrap_or_default()
+}
+
+/// The delay that the disk's state gives after this prefix, in milliseconds.
+fn delay(state: &str, prefix: &str) -> Option<Duration> {
+    let ms = state.trim().strip_prefix(prefix)?.parse().ok()?;
+    Some(Duration::from_millis(ms))
+}
+
+fn path_of(file: c_int) -> PathBuf {
+    read_link(format!("/proc/self/fd/{file}")).unwrap_or_default()
+}
+
+fn delay_read(file: c_int) {
+    if SWITCH.is_none() || IS_OWN_CALL.get() || !is_on_disk(file) {
+        return;
+    }
+    if let Some(delay) = delay(&state(), "slow-all ") {
+        let path = path_of(file);
+        if !path.starts_with("/proc") && !path.starts_with("/sys") {
+            sleep(delay);
+        }
+    }
 }
 
 fn while_writing(file: c_int) -> Fault {
     let is_in = |folders: &str| {
-        let path = read_link(format!("/proc/self/fd/{file}")).unwrap_or_default();
+        let path = path_of(file);
         let parent = path.parent().unwrap_or(&path);
         folders.split(' ').any(|it| parent.ends_with(it))
     };
@@ -70,11 +107,9 @@ fn sync(call: c_long, file: c_int, hangs_in: &[&str]) -> c_int {
     while hangs_in.contains(&state().trim()) {
         sleep(Duration::from_millis(10));
     }
-    let slow = state()
-        .trim()
-        .strip_prefix("slow ")
-        .and_then(|ms| ms.parse().ok());
-    sleep(*LATENCY + Duration::from_millis(slow.unwrap_or(0)));
+    let now = state();
+    let slow = delay(&now, "slow ").or_else(|| delay(&now, "slow-all "));
+    sleep(*LATENCY + slow.unwrap_or_default());
     match state().trim() {
         "fails" => answer(Err(libc::EIO), || 0) as c_int,
         "lies" => 0,
@@ -149,7 +184,7 @@ pub unsafe extern "C" fn pwrite64(
     offset: off64_t,
 ) -> ssize_t {
     answer(while_writing(file), || {
-        unsynced::note(file, offset.cast_unsigned(), count);
+        own_calls(|| unsynced::note(file, offset.cast_unsigned(), count));
         // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
         unsafe { libc::syscall(libc::SYS_pwrite64, file, bytes, count, offset) }
     }) as ssize_t
@@ -164,10 +199,20 @@ pub unsafe extern "C" fn pread64(
     count: size_t,
     offset: off64_t,
 ) -> ssize_t {
+    delay_read(file);
     let start = offset.cast_unsigned();
     let fault = while_reading(file, start..start.saturating_add(count as u64));
     // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
     answer(fault, || unsafe {
         libc::syscall(libc::SYS_pread64, file, bytes, count, offset)
     }) as ssize_t
+}
+
+/// # Safety
+/// As for the function of this name in the C library.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn read(file: c_int, bytes: *mut c_void, count: size_t) -> ssize_t {
+    delay_read(file);
+    // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
+    unsafe { libc::syscall(libc::SYS_read, file, bytes, count) as ssize_t }
 }
