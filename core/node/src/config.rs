@@ -36,6 +36,9 @@ pub const RESERVE_WAIT: Span = Span::from_ms(10);
 /// another step.
 pub const APPLY_LATER_FROM: u32 = 32;
 
+/// The default of [`NodeConfig::outage_grace`] on a server: ZooKeeper's usual `syncLimit`.
+const OUTAGE_GRACE: Span = Span::from_ms(10_000);
+
 /// The newest feature level that this version supports.
 // See docs/design-rules.md#feature-levels.
 pub const FEATURE_LEVEL: u32 = 5;
@@ -132,6 +135,14 @@ pub struct NodeConfig {
     /// Time without a leader after which a server closes its client connections, so that clients look for a
     /// server that has a leader.
     pub leaderless_limit: Span,
+    /// Longest time for which a ZooKeeper client stays connected during an outage that may pass by
+    /// itself. No client stays for more than a third of its session timeout, unless the limit that
+    /// defines the outage is longer. Servers have 10 s; with zero, only those limits apply.
+    // See docs/design-rules.md#outages.
+    pub outage_grace: Span,
+    /// Whether leadership transfers and snapshot transfers allow for a member whose disk is slow.
+    /// Servers have this.
+    pub waits_for_slow_disks: bool,
     /// Time after which an unanswered message between members is sent again: a snapshot part, a probe, a read
     /// index request or a forwarded command.
     pub retry: Span,
@@ -269,6 +280,8 @@ impl NodeConfig {
             heartbeat: Span::from_ms(50),
             disk_stall_limit: Span::from_ms(800),
             leaderless_limit: Span::from_ms(800),
+            outage_grace: Span(0),
+            waits_for_slow_disks: false,
             retry: Span::from_ms(200),
             catch_up_rounds: 10,
             change_limit: Span::from_ms(60_000),
@@ -326,6 +339,8 @@ impl NodeConfig {
             batch_wait: BATCH_WAIT,
             reserve_wait: RESERVE_WAIT,
             apply_later_from: APPLY_LATER_FROM,
+            outage_grace: OUTAGE_GRACE,
+            waits_for_slow_disks: true,
             watches_per_connection: 1_000_000,
             ephemerals_per_session: 100_000,
             // The flight recorder keeps the notes.

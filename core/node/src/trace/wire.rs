@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use self::input::StoredInput;
-use self::settings::{Group, Version1, Version2, Version3, boot_flaws};
+use self::settings::{Group, Version1, Version2, Version3, Version4, boot_flaws};
 use crate::base::id::NodeId;
 use crate::base::time::Time;
 use crate::config::NodeConfig;
@@ -38,7 +38,9 @@ enum StoredStep {
 #[must_use]
 pub fn encode_calls(trace: &CallTrace) -> Vec<u8> {
     let steps = store(trace);
-    let version = if uses::<Version3>(trace) {
+    let version = if uses::<Version4>(trace) {
+        4
+    } else if uses::<Version3>(trace) {
         3
     } else if uses::<Version2>(trace) || steps.iter().any(StoredStep::needs_version_2) {
         2
@@ -52,6 +54,9 @@ pub fn encode_calls(trace: &CallTrace) -> Vec<u8> {
     }
     if version >= 3 {
         append(&settings::<Version3>(trace), &mut out);
+    }
+    if version >= 4 {
+        append(&settings::<Version4>(trace), &mut out);
     }
     out
 }
@@ -69,6 +74,7 @@ pub fn decode_calls(bytes: &[u8]) -> Result<CallTrace, WireError> {
     let mut trace = steps.map(StoredStep::restore).collect::<Result<_, _>>()?;
     take_settings::<Version2>(version >= 2, &mut rest, &mut trace)?;
     take_settings::<Version3>(version >= 3, &mut rest, &mut trace)?;
+    take_settings::<Version4>(version >= 4, &mut rest, &mut trace)?;
     if rest.is_empty() {
         Ok(trace)
     } else {
@@ -229,9 +235,10 @@ mod tests {
             now: Time(1),
         };
         let mut trace = CallTrace { steps: vec![boot] };
-        for (lean, version) in [(false, 2), (true, 3)] {
+        for (lean, grace, version) in [(false, 0, 2), (true, 0, 3), (false, 5, 4)] {
             if let TraceStep::Boot { config, .. } = &mut trace.steps[0] {
                 config.lean = lean;
+                config.outage_grace = Span(grace);
             }
             let bytes = encode_calls(&trace);
             assert_eq!(bytes[0], version);

@@ -72,10 +72,10 @@ pub const FLIGHT: Format = Format {
 };
 
 /// Recorded runs. Version 2 adds ready replies and identified servers to the inputs of a node, and a setting of elections.
-/// Version 3 says which nodes were lean.
+/// Version 3 says which nodes were lean. Version 4 adds the settings for outages and slow disks.
 pub const TRACE: Format = Format {
     name: "trace",
-    version: 3,
+    version: 4,
 };
 
 impl Format {

@@ -37,6 +37,15 @@ impl Field<'_> {
     }
 }
 
+/// Applies `settings server`. Rules that servers gained after these words were released need words
+/// of their own, so that older scripts and links replay as they did.
+pub(super) fn server(node: NodeConfig) -> NodeConfig {
+    let newer_rules = (node.outage_grace, node.waits_for_slow_disks);
+    let mut node = node.for_server();
+    (node.outage_grace, node.waits_for_slow_disks) = newer_rules;
+    node
+}
+
 /// The settings by their names in scripts.
 pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static str, Field<'_>)> {
     use Field::{Count, Number, Switch, Time};
@@ -58,6 +67,8 @@ pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static st
         ("batch-wait", Time(&mut node.batch_wait)),
         ("reserve-wait", Time(&mut node.reserve_wait)),
         ("leaderless", Time(&mut node.leaderless_limit)),
+        ("outage-grace", Time(&mut node.outage_grace)),
+        ("slow-disks", Switch(&mut node.waits_for_slow_disks)),
         ("retry", Time(&mut node.retry)),
         ("change-limit", Time(&mut node.change_limit)),
         ("farewell", Time(&mut node.farewell)),

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use super::settings::fields;
+use super::settings::{fields, server};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::recipe::RecipeCommand;
@@ -30,7 +30,7 @@ pub fn settings_line(config: &SimSettings, seed: u64) -> String {
     if config.has_server_options() {
         text += " settings server";
         (usual.node.election_min, usual.node.election_spread) = (min, spread);
-        usual.node = usual.node.for_server();
+        usual.node = server(usual.node);
     }
     for ((name, value), (_, usual)) in numbers(config).into_iter().zip(numbers(&usual)) {
         if value != usual {

@@ -100,6 +100,12 @@ groups! {
     struct Version3 {
         lean: bool,
     }
+
+    #[derive(Default)]
+    struct Version4 {
+        outage_grace: Span,
+        waits_for_slow_disks: bool,
+    }
 }
 
 /// The flaws that a boot can store, by their position in this list.

@@ -10,7 +10,7 @@ use super::{link, list, node, number, span, spans};
 use crate::base::id::{Index, NodeId};
 use crate::config::{FEATURE_LEVEL, Flaw, MAX_COUNTER};
 use crate::scenario::format::packet_body;
-use crate::scenario::settings::fields;
+use crate::scenario::settings::{fields, server};
 use crate::scenario::write;
 use crate::sim::{ClientId, End, FlightId, Packet, Sim, SimAction, SimSettings, Workload};
 use crate::wire::{codec, format::INTERVENTION};
@@ -75,7 +75,7 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
             "writes" => workload(&mut config).write_per_mille = number(value)? as u32,
             "disk" => (config.disk.min, config.disk.max) = spans(value)?,
             "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
-            "settings" if *value == "server" => config.node = config.node.for_server(),
+            "settings" if *value == "server" => config.node = server(config.node),
             "settings" if *value == "paper" => config.node = SimSettings::new(config.nodes).node,
             "shares" => config.shares = value.split(',').map(number).collect::<Result<_, _>>()?,
             "mishaps" => config.mishaps = *value == "on",
