@@ -4,6 +4,7 @@
 pub mod child;
 pub mod member;
 pub mod ports;
+pub mod random;
 pub mod relay;
 pub mod server;
 pub mod wait;

@@ -8,9 +8,15 @@ use std::sync::{Arc, Mutex, Weak, mpsc};
 use std::thread::{sleep, spawn};
 use std::time::Instant;
 
+use crate::random;
+
 const PIECE_BYTES: usize = 256 << 10;
 /// Pieces in flight in one direction, more than any sender's window needs.
 const PIECES: usize = 1_024;
+/// How often a cut connection checks whether the cut is over.
+const CUT_POLL: Duration = Duration::from_millis(2);
+/// Linux's shortest retransmission timeout.
+const RETRANSMISSION: Duration = Duration::from_millis(200);
 
 /// The state of one direction, which any number of connections may share.
 #[derive(Default)]
@@ -18,6 +24,9 @@ pub struct Direction {
     /// Faults may overlap, so cuts are counted.
     cuts: AtomicU32,
     delay_us: AtomicU64,
+    loss_percent: AtomicU32,
+    connections: AtomicU32,
+    held: AtomicU64,
 }
 
 /// Holds back a direction's bytes until it is dropped.
@@ -32,6 +41,47 @@ impl Direction {
 
     pub fn set_delay(&self, delay: Duration) {
         self.delay_us.store(delay.as_micros() as u64, Relaxed);
+    }
+
+    /// Imitates packet loss below 100 %: a lost piece, and all after it, wait for a retransmission
+    /// timeout, which doubles if the piece is lost again.
+    pub fn set_loss(&self, percent: u32) {
+        self.loss_percent.store(percent, Relaxed);
+    }
+
+    /// How many open connections use it.
+    pub fn connections(&self) -> u32 {
+        self.connections.load(Relaxed)
+    }
+
+    /// How many pieces have waited because of a cut or a loss.
+    pub fn held(&self) -> u64 {
+        self.held.load(Relaxed)
+    }
+
+    fn is_cut(&self) -> bool {
+        self.cuts.load(Relaxed) > 0
+    }
+
+    fn wait_while_cut(&self) {
+        while self.is_cut() {
+            sleep(CUT_POLL);
+        }
+    }
+
+    /// Waits until a piece that was sent at this time arrives.
+    fn wait_for_arrival(&self, sent: Instant) {
+        let loss = f64::from(self.loss_percent.load(Relaxed)) / 100.0;
+        let mut lost_time = Duration::ZERO;
+        while random::share() < loss {
+            lost_time = lost_time * 2 + RETRANSMISSION;
+        }
+        let delay = Duration::from_micros(self.delay_us.load(Relaxed)) + lost_time;
+        sleep(delay.saturating_sub(sent.elapsed()));
+        if self.is_cut() || !lost_time.is_zero() {
+            self.held.fetch_add(1, Relaxed);
+        }
+        self.wait_while_cut();
     }
 }
 
@@ -83,7 +133,9 @@ impl Relay {
         let is_open = Arc::clone(&sockets);
         let connect = Arc::new(move |near: TcpStream| {
             let (target, [there, back]) = route(&near)?;
+            let early = read_while_cut(&near, &there).ok()?;
             let (near, far) = (Arc::new(near), Arc::new(reach(&target).ok()?));
+            (&*far).write_all(&early).ok()?;
             let mut sockets = sockets.lock().ok()?;
             let sockets = sockets.as_mut()?;
             sockets.retain(|it| it.strong_count() > 0);
@@ -121,6 +173,21 @@ impl Drop for Relay {
     }
 }
 
+/// What a new connection sends before its link works. It fails if the caller gives up meanwhile,
+/// so the target never sees that connection, as on a real network.
+fn read_while_cut(mut near: &TcpStream, direction: &Direction) -> io::Result<Vec<u8>> {
+    let mut early = Vec::new();
+    near.set_nonblocking(true)?;
+    while direction.is_cut() {
+        match near.read_to_end(&mut early) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => sleep(CUT_POLL),
+            _ => return Err(io::ErrorKind::ConnectionAborted.into()),
+        }
+    }
+    near.set_nonblocking(false)?;
+    Ok(early)
+}
+
 /// Connects with a few attempts: ZooKeeper's new leader listens late, and its followers cannot
 /// tell through a relay.
 fn reach(target: &str) -> io::Result<TcpStream> {
@@ -144,16 +211,16 @@ fn carry(from: Arc<TcpStream>, to: Arc<TcpStream>, direction: Arc<Direction>) {
                 .is_ok()
         {}
     });
+    direction.connections.fetch_add(1, Relaxed);
     spawn(move || {
         // An error ends the connection too.
         let _ = pieces.iter().try_for_each(|(sent, piece)| {
-            let delay = Duration::from_micros(direction.delay_us.load(Relaxed));
-            sleep(delay.saturating_sub(sent.elapsed()));
-            while direction.cuts.load(Relaxed) > 0 {
-                sleep(Duration::from_millis(2));
-            }
+            direction.wait_for_arrival(sent);
             (&*to).write_all(&piece)
         });
+        // The end of a connection does not cross a cut either.
+        direction.wait_while_cut();
+        direction.connections.fetch_sub(1, Relaxed);
         to.shutdown(Shutdown::Both)
     });
 }

@@ -2,13 +2,16 @@
 //! with the same load from `otterkeeper bench`. Each result is the median of alternating rounds,
 //! because a machine's speed drifts.
 
+mod bad_day;
 mod client;
 mod deployed;
 mod ensemble;
 mod large;
+mod links;
 mod memory;
 mod observe;
 mod pipelines;
+mod program;
 mod recipes;
 mod results;
 mod traffic;
@@ -33,8 +36,8 @@ const WARM_UP: &str = "10";
 /// What to measure, and how often.
 #[derive(clap::Args, Default)]
 pub(crate) struct Args {
-    /// Number of rounds; each starts both ensembles from scratch
-    #[arg(long, default_value_t = 3)]
+    /// Number of rounds; each starts both ensembles from scratch. With --bad-day, the default is 1
+    #[arg(long, default_value_t = 3, default_value_if("bad_day", "true", "1"))]
     rounds: usize,
     /// Seconds to measure each workload
     #[arg(long, default_value_t = 3)]
@@ -74,6 +77,14 @@ pub(crate) struct Args {
     /// reply, on a real disk (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     traffic: bool,
+    /// Instead counts disconnects, expired sessions and elections during stalls, slow disks,
+    /// overload and crashes (Linux)
+    #[arg(long, group = "compared", conflicts_with = "memory")]
+    bad_day: bool,
+    /// With --bad-day: how many of the troubles that need little CPU time run at once
+    #[arg(long, default_value_t = 1, requires = "bad_day")]
+    #[arg(value_parser = clap::value_parser!(u8).range(1..))]
+    jobs: u8,
     /// With --large: the number of znodes in each tree
     #[arg(long, default_value_t = 5_000_000, requires = "large")]
     znodes: u32,
@@ -83,15 +94,15 @@ pub(crate) struct Args {
     /// Measures this server, such as an earlier release, instead of building one
     #[arg(long, value_name = "FILE", conflicts_with = "packed")]
     program: Option<PathBuf>,
-    /// With --deployed, --large or --traffic: measures this server too, such as an earlier release.
-    /// With --recipes: this build of the Rust client's example `load`
+    /// With --bad-day, --deployed, --large or --traffic: measures this server too, such as an
+    /// earlier release. With --recipes: this build of the Rust client's example `load`
     #[arg(long, value_name = "FILE", requires = "compared")]
     baseline: Option<PathBuf>,
     /// With --deployed: multiplies the size of each load, to see how memory grows
     #[arg(long, default_value_t = 1, requires = "deployed")]
     scale: usize,
-    /// With --deployed, --large, --recipes or --traffic: runs only the loads whose names contain
-    /// one of these strings
+    /// With --bad-day, --deployed, --large, --recipes or --traffic: runs only the loads whose names
+    /// contain one of these strings
     #[arg(
         long,
         value_name = "TEXT,...",
@@ -123,6 +134,8 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     }
     let held = if args.deployed {
         deployed::measure(&kinds, args)?
+    } else if args.bad_day {
+        bad_day::measure(&kinds, args)?
     } else if args.recipes {
         recipes::measure(&kinds, args)?
     } else if args.traffic {

@@ -5,7 +5,7 @@ use std::io::{BufReader, Write};
 use std::net::TcpStream;
 
 use anyhow::{Context, Result, bail};
-use otterkeeper_rig::wire::{Jute, error_of, is_event, read_frame};
+use otterkeeper_rig::wire::{Jute, Reader, error_of, is_event, read_frame};
 
 /// Handshakes under way at a time.
 pub(super) const ABREAST: usize = 200;
@@ -111,6 +111,20 @@ impl Client {
     pub(super) fn finds(&mut self, path: &str) -> Result<bool> {
         self.send(EXISTS, &read(path, false))?;
         Ok(error_of(&self.frame()?) == Some(0))
+    }
+
+    /// The number of a znode's children.
+    pub(super) fn children(&mut self, path: &str) -> Result<usize> {
+        /// The position of `numChildren` in the reply.
+        const OFFSET: usize = 72;
+        self.send(EXISTS, &read(path, false))?;
+        let count = self
+            .frame()?
+            .get(OFFSET..)
+            .and_then(|rest| Reader(rest).int());
+        Ok(count
+            .with_context(|| format!("cannot read {path}"))?
+            .try_into()?)
     }
 
     pub(super) fn send(&mut self, op: i32, body: &[u8]) -> Result<()> {

@@ -15,6 +15,7 @@ use otterkeeper_rig::ports::free_ports;
 use otterkeeper_rig::relay::Relay;
 use otterkeeper_rig::server::{self, peer_flags, word};
 
+use super::links::Links;
 use super::zookeeper;
 use crate::http::fetch;
 use crate::step::Step;
@@ -54,6 +55,10 @@ pub(super) struct Setup {
     pub(super) certificates: Option<PathBuf>,
     /// The time of a round trip between two members, if they are far apart.
     pub(super) distance: Option<Duration>,
+    /// Whether the members reach each other through relays that can fail.
+    pub(super) has_faulty_links: bool,
+    /// Whether [`Ensemble::set_disk`] works, which slows each write to a file a little.
+    pub(super) has_faulty_disks: bool,
     /// ZooKeeper's heap, and a folder with the snapshot that it starts from.
     pub(super) heap_gib: u32,
     pub(super) export: Option<PathBuf>,
@@ -68,6 +73,8 @@ impl Default for Setup {
             flags: Vec::new(),
             certificates: None,
             distance: None,
+            has_faulty_links: false,
+            has_faulty_disks: false,
             heap_gib: 1,
             export: None,
         }
@@ -81,6 +88,7 @@ pub(super) struct Ensemble {
     secure_ports: Vec<u16>,
     /// A slow line to each member, if they are far apart.
     lines: Vec<Relay>,
+    links: Option<Links>,
     members: Vec<Member>,
 }
 
@@ -93,8 +101,13 @@ impl Ensemble {
     pub(super) fn start_with(kind: Kind, setup: Setup) -> Result<Self> {
         let members = members(&setup.folder.join(kind.name()))?;
         let line = |it: &Member| Some(Relay::open("127.0.0.1:0", &it.http, setup.distance? / 2));
+        let links = setup.has_faulty_links.then(|| match kind {
+            Kind::ZooKeeper => Links::for_zookeeper(&members),
+            Kind::Otterkeeper => Links::for_otterkeeper(&members),
+        });
         let mut ensemble = Self {
             kind,
+            links: links.transpose()?,
             lines: members
                 .iter()
                 .filter_map(line)
@@ -144,6 +157,23 @@ impl Ensemble {
             .iter()
             .map(|member| member.pid().map_or_else(String::new, |pid| pid.to_string()))
             .collect()
+    }
+
+    pub(super) fn pid(&self, at: usize) -> Result<u32> {
+        self.members[at].pid().context("the member is not running")
+    }
+
+    pub(super) fn links(&self) -> Result<&Links> {
+        self.links.as_ref().context("the links have no relays")
+    }
+
+    /// Sets the state of a member's disk, in the words of `otterkeeper-disk`.
+    pub(super) fn set_disk(&self, at: usize, state: &str) -> Result<()> {
+        Ok(fs::write(self.disk_switch(at), state)?)
+    }
+
+    fn disk_switch(&self, at: usize) -> PathBuf {
+        self.members[at].data.with_extension("disk")
     }
 
     /// The members' log files.
@@ -200,6 +230,13 @@ impl Ensemble {
         self.members[at].kill();
     }
 
+    /// Stops a member with SIGTERM, and waits until it has exited.
+    pub(super) fn terminate(&mut self, at: usize) -> Result<()> {
+        signal(self.pid(at)?, Signal::TERM);
+        self.members[at].ends();
+        Ok(())
+    }
+
     /// Stops all members with SIGTERM, as an operator would.
     pub(super) fn stop(mut self) {
         self.members.retain(|member| member.pid().is_some());
@@ -219,10 +256,15 @@ impl Ensemble {
         for (address, line) in dialled.iter_mut().zip(&self.lines) {
             address.clone_from(&line.address);
         }
+        if let Some(links) = &self.links {
+            dialled.clone_from(&links.addresses);
+        }
         let mut command = match self.kind {
             Kind::ZooKeeper => {
                 // ZooKeeper listens at its own entry.
-                dialled[at].clone_from(&own.http);
+                if self.links.is_none() {
+                    dialled[at].clone_from(&own.http);
+                }
                 let servers = self.members.iter().zip(&dialled);
                 let servers: String = servers.map(|(it, at)| it.server_line(at, &it.zk)).collect();
                 let tls = self
@@ -239,7 +281,17 @@ impl Ensemble {
                 .env("LD_PRELOAD", library)
                 .env("OTTERKEEPER_SYNC_US", "1000");
         }
-        launch(&mut self.members[at], command)
+        if self.setup.has_faulty_disks {
+            command.env("OTTERKEEPER_DISK", self.disk_switch(at));
+        }
+        if let (Some(links), Kind::ZooKeeper) = (&self.links, self.kind) {
+            links.set_host_names(own, &mut command)?;
+        }
+        launch(&mut self.members[at], command)?;
+        if let Some(links) = &self.links {
+            links.set_process(at, self.pid(at)?);
+        }
+        Ok(())
     }
 }
 

@@ -8,9 +8,10 @@ use std::{fs, thread};
 
 use anyhow::{Result, ensure};
 
-use self::program::{Library, Program};
+use self::program::Library;
 use super::ensemble::{Ensemble, Kind};
 use super::observe::Figures;
+use super::program::Program;
 use super::results::{Contestant, conclude};
 use super::{Args, deployed, median, ready, server, warm_up};
 use crate::screen::say;

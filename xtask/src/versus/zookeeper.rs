@@ -96,7 +96,7 @@ fn jars() -> PathBuf {
 }
 
 /// The command that runs a member among these `server.N` lines. Settings are ZooKeeper's defaults,
-/// except for the limit on connections and the admin server, which has no part in the measurement.
+/// except for the limit on connections, `mntr`, and the admin server, which is not measured.
 /// `tls` is the folder of the certificates, and the secure port.
 pub(super) fn command(
     member: &Member,
@@ -106,6 +106,7 @@ pub(super) fn command(
 ) -> Result<Command> {
     let mut config =
         format!("tickTime=2000\ninitLimit=10\nsyncLimit=5\nmaxClientCnxns=0\n{servers}");
+    config += "4lw.commands.whitelist=isro,mntr,srvr\n";
     if let Some((certificates, port)) = tls {
         let read = |name| fs::read_to_string(certificates.join(name));
         let store = member.data.with_extension("pem");

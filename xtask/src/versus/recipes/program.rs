@@ -2,20 +2,17 @@
 //! BACKLOG]`, answer each line of input with a figure, and exit when their input ends.
 
 use core::time::Duration;
-use std::io::{BufRead, BufReader, Write};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{Receiver, channel};
-use std::{fs, thread};
+use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 
 use crate::step::Step;
 use crate::versus::ensemble::Ensemble;
+use crate::versus::program::Program;
 use crate::versus::{folder, zookeeper};
 use crate::{install, npm};
-
-const ANSWER_LIMIT: Duration = Duration::from_secs(120);
 
 #[derive(Clone)]
 pub(super) struct Library {
@@ -80,61 +77,8 @@ impl Library {
         } else {
             [0, 1, 2].map(|at| ensemble.http(at).to_string()).join(",")
         };
-        let mut child = Command::new(&self.command[0])
-            .args(&self.command[1..])
-            .arg(servers)
-            .args(words.split(' '))
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()?;
-        let output = BufReader::new(child.stdout.take().context("the load has no output")?);
-        let (sender, lines) = channel();
-        thread::spawn(move || {
-            output
-                .lines()
-                .map_while(Result::ok)
-                .try_for_each(|it| sender.send(it))
-        });
-        Ok(Program { child, lines })
-    }
-}
-
-/// A running load, which is killed when it is dropped.
-pub(super) struct Program {
-    child: Child,
-    lines: Receiver<String>,
-}
-
-impl Program {
-    pub(super) fn ask(&mut self) -> Result<f64> {
-        writeln!(self.child.stdin.as_ref().context("the load has no input")?)?;
-        let line = self
-            .lines
-            .recv_timeout(ANSWER_LIMIT)
-            .context("the load did not answer")?;
-        line.parse().context(line)
-    }
-
-    /// The kernel's count, over all of the program's connections.
-    pub(super) fn received_bytes(&self) -> Result<f64> {
-        let sockets = Command::new("ss").arg("-tinpO").output();
-        let sockets = String::from_utf8(sockets.context("install iproute2 for `ss`")?.stdout)?;
-        let owner = format!("pid={},", self.child.id());
-        let bytes = sockets
-            .lines()
-            .filter(|line| line.contains(&owner))
-            .flat_map(str::split_whitespace)
-            .filter_map(|word| word.strip_prefix("bytes_received:")?.parse::<f64>().ok())
-            .sum();
-        ensure!(bytes > 0.0, "`ss` shows no connection of the load");
-        Ok(bytes)
-    }
-}
-
-impl Drop for Program {
-    fn drop(&mut self) {
-        // It may have exited already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let mut command = Command::new(&self.command[0]);
+        command.args(&self.command[1..]).arg(servers);
+        Program::start(command.args(words.split(' ')))
     }
 }
