@@ -17,6 +17,7 @@ mod loading;
 mod members;
 mod monitoring;
 mod one_address;
+mod outages;
 mod packages;
 mod promises;
 mod protocol;

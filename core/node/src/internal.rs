@@ -14,11 +14,11 @@ pub use otterkeeper_protocol::internal::{
 
 use crate::base::id::{ConnId, Index, NodeId};
 pub use crate::config::budget::fit_buffers;
-use crate::node::View;
 pub use crate::node::admin::is_outcome_unknown;
 pub use crate::node::facts::{Handover, TreeLimit, Unfit, Verdicts, WrongClock};
 pub use crate::node::input_kinds::InputKinds;
 pub use crate::node::snapshots::SnapshotHealth;
+use crate::node::{CloseCause, View};
 pub use crate::wire::snapshot::salvage::{Losses, Salvage};
 
 /// The unreachable voters for which this leader holds back the pending membership change.
@@ -43,6 +43,13 @@ pub fn has_reserve(view: View<'_>) -> bool {
 #[must_use]
 pub const fn held_events(view: View<'_>) -> &BTreeMap<ConnId, usize> {
     view.held_events()
+}
+
+/// How many established connections this member has closed because of its own state, by cause.
+/// New causes are added at the end.
+#[must_use]
+pub fn disconnected(view: View<'_>) -> &[(CloseCause, u64)] {
+    view.disconnected()
 }
 
 /// Whether a connection has a session, and has proved an identity if the settings demand one.

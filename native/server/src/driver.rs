@@ -32,6 +32,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
+use otterkeeper_node::internal::disconnected;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note, SnapshotStage};
 use otterkeeper_node::raft::message::Message as RaftMessage;
@@ -58,6 +59,7 @@ use self::builder::Builder;
 use self::delivery::Delivery;
 use self::handle::TOUCH_EVERY;
 use crate::os::service_manager;
+use crate::telemetry::disconnections::DisconnectionLog;
 use crate::telemetry::durations::{COMMITS, LEADERLESS};
 use crate::telemetry::incidents::{Incident, note};
 use crate::telemetry::zookeeper_metrics::{COMMITTED, SNAPSHOTS_SENT};
@@ -92,6 +94,7 @@ pub struct Driver<S, N> {
     leaderless: Option<Instant>,
     /// Role, term and leader as they were logged last.
     logged: Option<(Role, Term, Option<NodeId>)>,
+    disconnections: DisconnectionLog,
     /// The configuration that the network was given last.
     configuration: Configuration,
 }
@@ -127,6 +130,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             commit,
             leaderless: Some(Instant::now()),
             logged: None,
+            disconnections: DisconnectionLog::default(),
             configuration: Configuration::default(),
         };
         (driver, handle)
@@ -189,6 +193,8 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             self.handle.enforce_accounts(now);
             self.time_commits();
             self.log_role();
+            self.handle
+                .with_view(|view| self.disconnections.follow(disconnected(view)));
             self.configure_network();
         }
     }

@@ -4,6 +4,7 @@ pub(crate) mod audit;
 #[cfg_attr(not(feature = "tls"), allow(dead_code))]
 pub(crate) mod certificate_expiry;
 pub(crate) mod damage;
+pub(crate) mod disconnections;
 pub(crate) mod durations;
 pub(crate) mod flight_recorder;
 pub(crate) mod foreign_folder;

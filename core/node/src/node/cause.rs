@@ -107,6 +107,9 @@ pub enum CloseCause {
     Outage(Outage),
     /// The cluster mirrors a ZooKeeper ensemble, and serves only read-only sessions.
     Mirror,
+    /// The leader changed before the client's membership change was applied, so its outcome is
+    /// unknown.
+    LeaderChanged,
 }
 
 impl From<CloseCause> for CloseReason {
@@ -121,7 +124,7 @@ impl From<CloseCause> for CloseReason {
             CloseCause::ReadOnlyOver => Self::ReadOnlyOver,
             CloseCause::Refused => Self::Refused,
             CloseCause::Outage(outage) => outage.close_reason(),
-            CloseCause::Mirror => Self::Leaderless,
+            CloseCause::Mirror | CloseCause::LeaderChanged => Self::Leaderless,
         }
     }
 }

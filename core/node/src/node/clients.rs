@@ -9,6 +9,7 @@ mod conn;
 mod deferred;
 mod held;
 mod keepalive;
+mod outages;
 mod proposal;
 mod rates;
 mod read_only;
@@ -32,14 +33,13 @@ use self::conn::{Conn, ConnState};
 pub use self::deferred::Deferred;
 use self::held::HeldWrites;
 use self::keepalive::Keepalive;
+use self::outages::Outages;
 use self::rates::Rates;
-use self::read_only::serves_readers;
 use self::reply_queue::PendingReply;
 use self::stale_watches::StaleWatches;
 use self::tree_limit::TreeLimit;
 use super::access::Identities;
 use super::io::NodeOutput;
-use super::outage::Outage;
 use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::{Span, Time};
@@ -69,6 +69,7 @@ pub(super) struct Clients {
     held: HeldWrites,
     confirmations: Confirmations,
     keepalive: Keepalive,
+    outages: Outages,
     /// The bytes of the events that wait for a lease, for each connection that has any.
     held_events: BTreeMap<ConnId, usize>,
     /// The outputs of the step up to this position have been checked against the leases.
@@ -113,6 +114,7 @@ impl Clients {
             held: HeldWrites::default(),
             confirmations: Confirmations::default(),
             keepalive: Keepalive::new(incarnation, now),
+            outages: Outages::default(),
             held_events: BTreeMap::new(),
             checked: 0,
             defers_from: None,
@@ -155,7 +157,10 @@ impl Clients {
         }
         self.stale_watches.opened(conn, &mut self.watches);
         let ids = Identities::of_address(&address);
-        self.conns.insert(conn, Conn::new(address, ids));
+        if let Some(replaced) = self.conns.insert(conn, Conn::new(address, ids)) {
+            self.outages.closed(conn, &replaced);
+        }
+        self.outages.opened(conn);
     }
 
     /// Adds an identity that the driver vouches for.
@@ -317,6 +322,7 @@ impl Clients {
             self.serving.remove(&session);
         }
         self.read_only.remove(&conn);
+        self.outages.closed(conn, &client);
         self.attaching.retain(|_, waiting| *waiting != conn);
         self.commands.forget(conn);
         self.held.forget(conn);
@@ -326,7 +332,8 @@ impl Clients {
 
     /// Closes a connection.
     pub(super) fn close(&mut self, conn: ConnId, reason: CloseCause, replica: &mut Replica) {
-        if self.conns.contains_key(&conn) {
+        if let Some(client) = self.conns.get(&conn) {
+            self.outages.count(client, reason);
             self.end_lease(conn, reason, replica);
             self.gone(conn);
             replica.out.push(NodeOutput::Hangup { conn, reason });
@@ -364,38 +371,13 @@ impl Clients {
         self.commands.fill_gap(stream, taken);
     }
 
-    /// The outage for which this node sends its clients away, if any.
-    pub(super) fn outage(&self, replica: &Replica) -> Option<Outage> {
-        let own = replica.own_outage();
-        own.or_else(|| self.keepalive.outage(replica))
-    }
-
-    /// Closes the connections during an outage, so that clients find a better server. Those that are served reads only
-    /// stay until this one can do more.
-    pub(super) fn close_during_outage(&mut self, replica: &mut Replica) {
-        let outage = self.outage(replica);
-        if outage.is_some() && replica.has_leases() {
-            self.keepalive.forget_sessions();
-        }
-        if outage.is_some() || replica.machine.is_mirror() {
-            let reason = read_only::why_no_writes(outage, replica);
-            if serves_readers(replica) {
-                self.keep_read_only(reason, replica);
-            } else {
-                self.close_all(reason, replica);
-            }
-        } else if replica.raft.leader().is_some() {
-            self.end_read_only(replica);
-        }
-    }
-
     /// When the clients need the next step.
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
-        let keepalive = self.keepalive.deadline(!self.conns.is_empty(), replica);
+        let keepalive = self.keepalive.deadline(replica);
         let commands = self.commands.deadline();
         let due = commands.min(self.held.deadline()).min(keepalive);
         let sweep = self.stale_watches.deadline(replica.now);
-        due.min(sweep).min(replica.outage_due())
+        due.min(sweep).min(self.outage_deadline(replica))
     }
 
     /// Sends the events of a change to the clients that watch it and may read it.
@@ -456,7 +438,7 @@ impl Clients {
                 CommandOrigin::Admin { ticket } => tickets.push(ticket),
                 // A lost connection is how ZooKeeper's protocol reports an unknown outcome.
                 CommandOrigin::Write { conn, .. } | CommandOrigin::Attach { conn, .. } => {
-                    self.close(conn, CloseCause::Outage(Outage::NoLeader), replica);
+                    self.close(conn, CloseCause::LeaderChanged, replica);
                 }
             }
         }

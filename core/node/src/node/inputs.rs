@@ -72,7 +72,7 @@ impl Node {
             NodeInput::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
             NodeInput::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
-            NodeInput::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
+            NodeInput::ZooKeeperClient(conn) => self.clients.mark_zookeeper_client(conn, replica),
             NodeInput::Provisional(is) => expiry::set_provisional(is, replica),
             NodeInput::MemoryBudget {
                 tree_bytes,

@@ -171,6 +171,8 @@ pub enum NodeInput {
     WrongClocks(Vec<(NodeId, i64)>),
     /// The client on this connection speaks ZooKeeper's protocol. The last zxid of such a client
     /// does not cover the events that it has received, so its persistent watches replay nothing.
+    /// It stays connected through a short outage: see
+    /// [`NodeConfig::outage_grace`](crate::config::NodeConfig::outage_grace).
     ZooKeeperClient(ConnId),
     /// Checks that the leader hears this member, even if it has no sessions to renew.
     /// `View::outage` shows the result.

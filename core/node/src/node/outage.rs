@@ -1,4 +1,5 @@
-//! Why a member cannot serve clients. The same answer closes their connections and fails the readiness check.
+//! Why a member cannot serve clients. The same answer fails the readiness check, and closes
+//! their connections at once or after a grace period.
 
 use core::fmt;
 

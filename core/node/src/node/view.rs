@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::access::Identities;
 use super::facts::{Unfit, Verdicts, client_bytes};
 use super::snapshots::{CopyProgress, SnapshotHealth};
-use super::{ConnView, Node, Outage};
+use super::{CloseCause, ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::config::NodeConfig;
@@ -351,6 +351,10 @@ impl<'a> View<'a> {
     /// The bytes of the events among them, by connection.
     pub(crate) fn is_admitted(self, conn: ConnId) -> bool {
         self.node.clients.is_admitted(conn, self.settings())
+    }
+
+    pub(crate) fn disconnected(self) -> &'a [(CloseCause, u64)] {
+        self.node.clients.disconnected()
     }
 
     pub(crate) const fn held_events(self) -> &'a BTreeMap<ConnId, usize> {

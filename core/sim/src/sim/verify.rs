@@ -7,6 +7,7 @@
 //! | `judge`, `linearizability` | the same, as a history | that one order explains all replies |
 //! | `leases` | each member's messages and clock | the steps of session leases |
 //! | `joint`, `log_share`, `reasons` | each member's steps | its members, log size and refusals |
+//! | `outages` | the same | that a short outage disconnects no ZooKeeper client |
 //! | `monitor` | the cluster over time | the guarantees that span time |
 //!
 //! `property` names what is checked.
@@ -19,6 +20,7 @@ pub mod linearizability;
 mod log_share;
 pub(super) mod monitor;
 pub(super) mod oracle;
+mod outages;
 pub(super) mod property;
 mod reasons;
 

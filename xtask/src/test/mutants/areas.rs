@@ -19,6 +19,7 @@ pub(super) const AREAS: &[Area] = &[
             "node/leader/renewals.rs",
             "node/leader/expiry.rs",
             "node/clients/keepalive.rs",
+            "node/clients/outages.rs",
             "service/session/deadlines.rs",
             "node.rs lead begin_leadership forgive_lateness",
             "node/replica.rs serves_as_leader has_leases touch",
@@ -40,7 +41,7 @@ pub(super) const AREAS: &[Area] = &[
         code: &[
             "node/clients/attach.rs",
             "service/machine.rs open attach write once end password is_password keyed",
-            "node/clients.rs request touched gone close close_all close_during_outage is_own",
+            "node/clients.rs request touched gone close close_all is_own",
             "node/apply.rs session_ended",
             "node/inputs.rs end_session",
             "service/session.rs",

@@ -98,6 +98,7 @@ impl Clients {
                     self.keepalive.hurry();
                 }
             }
+            self.grant_grace(conn, replica);
             replica.reply(conn, tag, Ok(response));
         }
     }

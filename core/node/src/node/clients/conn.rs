@@ -5,9 +5,12 @@ use alloc::string::String;
 use super::reply_queue::ReplyQueue;
 use super::session_lease::Lease;
 use crate::base::id::{Index, SessionId};
-use crate::base::time::Time;
+use crate::base::time::{Span, Time};
 use crate::node::access::Identities;
 use crate::node::cause::CloseCause;
+
+/// The grace period of a connection that an outage closes at once.
+pub(super) const NO_GRACE: Span = Span(0);
 
 #[derive(Clone)]
 pub(super) struct Conn {
@@ -21,8 +24,10 @@ pub(super) struct Conn {
     /// When the client asked for its session.
     pub(super) asked_at: Time,
     pub(super) lease: Lease,
-    /// Whether persistent watches that are set again replay the events that they missed.
-    pub(super) replays: bool,
+    /// Whether the client speaks ZooKeeper's protocol.
+    pub(super) is_zookeeper: bool,
+    /// How long the connection stays open during an outage that may pass by itself.
+    pub(super) grace: Span,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -59,7 +64,8 @@ impl Conn {
             replies: ReplyQueue::new(),
             asked_at: Time(0),
             lease: Lease::unlimited(),
-            replays: true,
+            is_zookeeper: false,
+            grace: NO_GRACE,
         }
     }
 

@@ -102,12 +102,12 @@ impl Keepalive {
         Some((report.sessions, report.since))
     }
 
-    /// Drops the keepalives of clients that were sent away, so that a late report prolongs no silent session. An open
-    /// report stays, because its confirmation ends the outage.
-    pub(super) fn forget_sessions(&mut self) {
-        self.touched.clear();
+    /// Drops the keepalives of all other sessions. An open report stays even if it is empty,
+    /// because its confirmation ends an outage.
+    pub(super) fn retain_sessions(&mut self, stays: impl Fn(&SessionId) -> bool) {
+        self.touched.retain(&stays);
         if let Some(report) = &mut self.open {
-            report.sessions.clear();
+            report.sessions.retain(&stays);
         }
     }
 
@@ -134,39 +134,40 @@ impl Keepalive {
         self.led_at = now;
     }
 
-    /// The outage of a node that has been out of touch with a leader for too long.
-    pub(super) fn outage(&self, replica: &Replica) -> Option<Outage> {
-        if self.leaderless_at(replica) <= replica.now {
+    /// The outage of a node that has been out of touch with a leader for too long, and for at
+    /// least `grace`.
+    pub(super) fn outage(&self, grace: Span, replica: &Replica) -> Option<Outage> {
+        if self.leaderless_at(grace, replica) <= replica.now {
             return Some(Outage::NoLeader);
         }
-        (self.unconfirmed_at(replica) <= replica.now).then_some(Outage::Unconfirmed)
+        (self.unconfirmed_at(grace, replica) <= replica.now).then_some(Outage::Unconfirmed)
     }
 
-    fn leaderless_at(&self, replica: &Replica) -> Time {
+    /// When that outage begins, unless a leader is heard.
+    pub(super) fn outage_due(&self, grace: Span, replica: &Replica) -> Time {
+        let leaderless = self.leaderless_at(grace, replica);
+        let due = leaderless.min(self.unconfirmed_at(grace, replica));
+        if replica.now < due { due } else { Time::NEVER }
+    }
+
+    fn leaderless_at(&self, grace: Span, replica: &Replica) -> Time {
         match replica.raft.leader() {
-            None => self.led_at + replica.config.leaderless_limit,
+            None => self.led_at + replica.config.leaderless_limit.max(grace),
             Some(_) => Time::NEVER,
         }
     }
 
     /// A report may have to wait until a dead leader is noticed, and then for the election.
-    fn unconfirmed_at(&self, replica: &Replica) -> Time {
+    fn unconfirmed_at(&self, grace: Span, replica: &Replica) -> Time {
         let since = self.open.as_ref().map_or(Time::NEVER, |open| open.since);
-        since + replica.config.election_max() + replica.config.leaderless_limit
+        since + (replica.config.election_max() + replica.config.leaderless_limit).max(grace)
     }
 
-    /// When the next report is due, or when a server with `clients` must close their connections.
-    pub(super) fn deadline(&self, clients: bool, replica: &Replica) -> Time {
-        let report = match replica.raft.leader() {
+    /// When the next report is due.
+    pub(super) fn deadline(&self, replica: &Replica) -> Time {
+        match replica.raft.leader() {
             Some(_) => self.report_due(replica).max(replica.now),
             None => Time::NEVER,
-        };
-        let outage = self
-            .leaderless_at(replica)
-            .min(self.unconfirmed_at(replica));
-        match clients && replica.now < outage {
-            true => report.min(outage),
-            false => report,
         }
     }
 }

@@ -2,8 +2,6 @@
 //! ZooKeeper, serves reads to clients that are content with that. Only this node knows their sessions, which end as soon as
 //! the server can do more.
 
-use alloc::vec::Vec;
-
 use super::Clients;
 use super::conn::ConnState;
 use super::reply_queue::PendingReply;
@@ -108,23 +106,6 @@ impl Clients {
             local => PendingReply::Local(ids, local, None),
         };
         self.wait(conn, tag, pending, replica);
-    }
-
-    /// Closes the connections that need a leader. Those that are served reads only stay, and so do those that have not
-    /// asked for a session yet.
-    pub(super) fn keep_read_only(&mut self, reason: CloseCause, replica: &mut Replica) {
-        let needs_leader = |state| {
-            matches!(
-                state,
-                ConnState::Attaching { .. } | ConnState::Attached { .. }
-            )
-        };
-        let conns = self.conns.iter();
-        let conns = conns.filter(|(_, client)| needs_leader(client.state));
-        let conns: Vec<ConnId> = conns.map(|(conn, _)| *conn).collect();
-        for conn in conns {
-            self.close(conn, reason, replica);
-        }
     }
 
     /// Closes the connections that are served reads only, because with a leader their clients can get full sessions.

@@ -66,13 +66,6 @@ impl Clients {
         is_taken
     }
 
-    /// Turns off the replay of missed events for a connection that cannot say which events it has received.
-    pub(in crate::node) fn replay_nothing(&mut self, conn: ConnId, replica: &Replica) {
-        if let Some(client) = self.conns.get_mut(&conn) {
-            client.replays = replica.config.has(Flaw::ReplaysFromClientZxid);
-        }
-    }
-
     /// Refuses a new watch beyond the connection's limit. One that is registered already stays, so it is not refused.
     fn check_watches(
         &self,
@@ -257,7 +250,12 @@ impl Clients {
             restored.add_persistent(conn, mode, path);
             self.watches.add_persistent(conn, mode, path);
         }
-        if !self.conns.get(&conn).is_some_and(|client| client.replays) {
+        // A ZooKeeper client cannot say which events it has received.
+        let is_zookeeper = self
+            .conns
+            .get(&conn)
+            .is_none_or(|client| client.is_zookeeper);
+        if is_zookeeper && !replica.config.has(Flaw::ReplaysFromClientZxid) {
             return false;
         }
         let hears = |change: &Change| restored.fires_for(conn, change);

@@ -1,31 +1,32 @@
 //! The outages that a node's own state causes.
 
 use super::Replica;
-use crate::base::time::Time;
+use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::node::outage::Outage;
 
 impl Replica {
-    /// The outage that this node's own state causes, if any.
-    pub(in crate::node) fn own_outage(&self) -> Option<Outage> {
+    /// The outage that this node's own state causes, if any. A stalled disk and a lag count only
+    /// once they have also lasted for `grace`.
+    pub(in crate::node) fn own_outage(&self, grace: Span) -> Option<Outage> {
         if self.config.has(Flaw::StalledMemberServes) {
             None
         } else if self.barred.is_some() {
             self.barred
         } else if self.is_outsider() {
             Some(Outage::NotMember)
-        } else if self.stalls_at() <= self.now {
+        } else if self.stalls_at(grace) <= self.now {
             Some(Outage::DiskStalled)
         } else if self.lag.receives_snapshot && !self.config.has(Flaw::ClientsOutliveInstall) {
             Some(Outage::Snapshot)
         } else {
-            (self.lags_at() <= self.now).then_some(Outage::Behind)
+            (self.lags_at(grace) <= self.now).then_some(Outage::Behind)
         }
     }
 
     /// When an outage begins unless the disk or the leader makes progress.
-    pub(in crate::node) fn outage_due(&self) -> Time {
-        let due = self.stalls_at().min(self.lags_at());
+    pub(in crate::node) fn outage_due(&self, grace: Span) -> Time {
+        let due = self.stalls_at(grace).min(self.lags_at(grace));
         if self.now < due { due } else { Time::NEVER }
     }
 
@@ -36,12 +37,12 @@ impl Replica {
             && self.machine.members().settled().member(id).is_none()
     }
 
-    fn stalls_at(&self) -> Time {
+    fn stalls_at(&self, grace: Span) -> Time {
         let since = self.raft.writing_since();
-        since.unwrap_or(Time::NEVER) + self.config.stall_limit_max()
+        since.unwrap_or(Time::NEVER) + self.config.stall_limit_max().max(grace)
     }
 
-    fn lags_at(&self) -> Time {
-        self.lag.since() + self.config.stall_limit_max()
+    fn lags_at(&self, grace: Span) -> Time {
+        self.lag.since() + self.config.stall_limit_max().max(grace)
     }
 }

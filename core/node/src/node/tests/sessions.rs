@@ -4,6 +4,7 @@
 mod attaching;
 mod expiry;
 mod held_outputs;
+mod outages;
 mod renewals;
 mod reports;
 
@@ -32,6 +33,8 @@ const FORWARDS: Filter = |message| matches!(message, PeerMessage::Forward { .. }
 struct Lossy {
     cluster: TestCluster,
     loses: Filter,
+    /// The member whose writes never complete.
+    stalled_disk: Option<usize>,
     /// The messages that are not Raft's, including the lost ones.
     sent: Vec<(Time, PeerMessage)>,
     /// The session of `CONN`.
@@ -48,6 +51,7 @@ impl Lossy {
         let mut net = Self {
             cluster,
             loses: NOTHING,
+            stalled_disk: None,
             sent: Vec::new(),
             session: SessionId(0),
         };
@@ -115,6 +119,9 @@ impl Lossy {
                 if (self.loses)(message) {
                     continue;
                 }
+            }
+            if matches!(output, NodeOutput::Write { .. }) && self.stalled_disk == Some(member) {
+                continue;
             }
             if let Some((to, input)) = self.cluster.carry_out(member, output) {
                 self.cluster.tell(to, input);

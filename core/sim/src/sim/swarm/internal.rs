@@ -11,7 +11,7 @@ pub use super::life::Episode;
 use super::life::simulate_episode;
 pub use super::load::Workload;
 use super::ordeal::Ordeal;
-pub use super::ordeal::{Lasting, OrdealKind};
+pub use super::ordeal::{Lasting, OrdealKind, Trouble};
 pub use super::scarcity::Scarcity;
 use super::{Failure, Gathered, load, mix_versions, refusals, scarcity};
 use crate::base::rng::Rng;

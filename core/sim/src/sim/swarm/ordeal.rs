@@ -8,12 +8,14 @@ mod failed_repair;
 mod lasting;
 #[cfg(test)]
 mod tests;
+mod trouble;
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use self::lasting::Lasting;
+pub use self::trouble::Trouble;
 use super::phase::Phase;
 use super::reached::count;
 use super::{Failure, Flow, Gathered, Over, first_violation};
@@ -56,6 +58,8 @@ pub enum OrdealKind {
     /// A member cannot store the snapshots that would repair its files.
     FailedRepair,
     Fault(Lasting),
+    /// A brief or partial fault, which clients should not notice.
+    Trouble(Trouble),
 }
 
 pub(super) struct Ordeal<'a> {
@@ -131,6 +135,10 @@ impl<'a> Ordeal<'a> {
         if self.sim.settings().has_server_options() && self.draws(OrdealKind::Crowd, 200) {
             *plan += ", then a crowd of recipes";
             return self.disturb_crowd();
+        }
+        if let Some(trouble) = self.draw_trouble() {
+            *plan += &format!(", then {trouble:?}");
+            return self.ride_out(trouble);
         }
         let (fault, victim, role) = self.draw_fault()?;
         *plan += &format!(", then {fault:?} at a {role}");

@@ -7,11 +7,12 @@ use alloc::vec::Vec;
 
 use super::joint::JointChanges;
 use super::log_share::LogShare;
+use super::outages::Outages;
 use super::reasons::Reasons;
-use crate::base::id::{Index, NodeId, SessionId};
+use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
 use crate::config::LEASE_LEVEL;
-use crate::node::{NodeInput, NodeOutput, View};
+use crate::node::{ConnView, NodeInput, NodeOutput, View};
 use crate::raft::note::Role;
 use crate::sim::{Property, Sim, place_of};
 
@@ -54,6 +55,7 @@ pub(crate) struct Observed {
     joint: JointChanges,
     log: LogShare,
     reasons: Reasons,
+    outages: Outages,
 }
 
 impl Monitor {
@@ -78,6 +80,7 @@ impl Observed {
             joint: JointChanges::default(),
             log: LogShare::new(),
             reasons: Reasons::default(),
+            outages: Outages::default(),
         }
     }
 
@@ -87,6 +90,7 @@ impl Observed {
             self.joint.receive(now, input);
             self.log.receive(now, input);
             self.reasons.receive(now, view, input);
+            self.outages.receive(now, view, input);
         }
     }
 
@@ -121,7 +125,13 @@ impl Sim {
         let Some((view, observed)) = self.members[place_of(id)].observe() else {
             return;
         };
+        let mut outages = observed.outages.check_step(view, out);
+        // A planted bug that turns off leases is meant to show by its own property.
+        if self.flaw.is_some() {
+            outages = Ok(());
+        }
         for (property, checked) in [
+            (Property::ShortOutageKeepsClients, outages),
             (
                 Property::MemoryWithinLimits,
                 observed.log.check_step(view, out),
@@ -204,7 +214,12 @@ impl Sim {
         let limit = self
             .clocks
             .at_most(config.stall_limit_max().max(leaderless));
-        (since + limit + EVERY < self.now && serves(view)).then(|| {
+        let overdue = self.now.since(since + limit + EVERY);
+        let is_overdue = |conn| {
+            let grace = member.observed.outages.grace(conn, config);
+            overdue > self.clocks.at_most(grace)
+        };
+        (overdue > Span(0) && serves_any(view, is_overdue)).then(|| {
             let ms = self.now.since(since).as_ms();
             format!("member {id} still serves after {ms} ms without a report from its disk or a message from a peer")
         })
@@ -271,8 +286,14 @@ impl Sim {
 
 /// Whether a member reports itself as ready, or has a client with a session of the cluster.
 pub(crate) fn serves(view: View<'_>) -> bool {
-    let is_attached = |session| view.machine().session(session).is_some();
-    view.outage().is_none() || view.connections().iter().any(|it| is_attached(it.session))
+    serves_any(view, |_| true)
+}
+
+/// Like [`serves`], but only some connections count.
+fn serves_any(view: View<'_>, counts: impl Fn(ConnId) -> bool) -> bool {
+    let is_served =
+        |client: &ConnView| view.machine().session(client.session).is_some() && counts(client.conn);
+    view.outage().is_none() || view.connections().iter().any(is_served)
 }
 
 /// Describes a session that a leader would keep for longer than its timeout and the grace if it went silent now.

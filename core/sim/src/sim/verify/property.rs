@@ -104,6 +104,9 @@ pub enum Property {
     AdviceWorks,
     /// A reachable server that is wanted as a member becomes one, in the wanted role.
     WantedServerJoins,
+    /// A missing leader, unconfirmed keepalives, a stalled disk or a lag close no connection before
+    /// its limit, which for a ZooKeeper client depends on its session timeout.
+    ShortOutageKeepsClients,
 }
 
 /// Names that scripts of earlier versions use, beside the present ones.
@@ -165,6 +168,7 @@ impl Property {
         Self::MirrorHasData,
         Self::AdviceWorks,
         Self::WantedServerJoins,
+        Self::ShortOutageKeepsClients,
     ];
 
     /// The stable name in scripts, JSON and page texts, such as `election-safety`.
@@ -213,6 +217,7 @@ impl Property {
             Self::MirrorHasData => "mirror-has-data",
             Self::AdviceWorks => "advice-works",
             Self::WantedServerJoins => "wanted-server-joins",
+            Self::ShortOutageKeepsClients => "short-outage-keeps-clients",
         }
     }
 
@@ -235,6 +240,7 @@ impl Property {
                 | Self::MirrorHasData
                 | Self::AdviceWorks
                 | Self::WantedServerJoins
+                | Self::ShortOutageKeepsClients
         )
     }
 

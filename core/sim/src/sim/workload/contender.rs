@@ -94,6 +94,10 @@ impl Contender {
         self.conn.filter(|_| self.is_connected).map(|(_, id)| id)
     }
 
+    pub(crate) const fn session(&self) -> SessionId {
+        self.session.0
+    }
+
     /// Whether this contender believes that it is connected and holds the lock.
     pub(crate) const fn holds(&self) -> bool {
         self.is_connected && self.token.is_some()

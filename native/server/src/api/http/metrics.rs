@@ -5,7 +5,7 @@ mod zookeeper;
 
 use core::fmt::{Display, Write};
 
-use otterkeeper_node::internal::verdicts;
+use otterkeeper_node::internal::{disconnected, verdicts};
 use otterkeeper_node::node::View;
 use otterkeeper_node::raft::note::Role;
 use otterkeeper_node::service::quota::{Limits, Usage};
@@ -15,6 +15,7 @@ use crate::api::zookeeper::Monitor;
 use crate::driver::NodeHandle;
 use crate::os::open_files;
 use crate::security::{Security, Unprotected};
+use crate::telemetry::disconnections::by_reason;
 use crate::telemetry::durations::{
     BOUNDS, COMMITS, Durations, LEADERLESS, LOG_WRITES, Operation, SNAPSHOTS,
 };
@@ -222,6 +223,10 @@ fn process(site: &Site, metrics: &mut Metrics) {
             let labels = format!("{{reason=\"{reason}\"}}");
             metrics.sample(name, &labels, count(incident));
         }
+    }
+    let counts = |hub: &NodeHandle| hub.with_view(|view| disconnected(view).to_vec());
+    for (reason, count) in by_reason(&site.hub.get().map(counts).unwrap_or_default()) {
+        metrics.sample(name, &format!("{{reason=\"{reason}\"}}"), count);
     }
 }
 

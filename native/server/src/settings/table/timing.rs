@@ -123,6 +123,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "outage-grace-ms",
+        placeholder: "MS",
+        default: Preset::Is("10000"),
+        purpose: "Maximum time, in milliseconds, that a ZooKeeper client stays connected while \
+                  this member has no leader, has a stalled disk or lags behind. No client waits \
+                  for more than a third of its session timeout. With 0, clients are disconnected \
+                  as soon as the member stops accepting new ones.",
+        caution: "If it is too short, brief network trouble suspends all locks; if it is long, \
+                  clients of a failed member take that long to move.",
+        value: Value::Number(&(0..=DAY_MS), |server, ms| {
+            server.node.outage_grace = Span::from_ms(ms);
+        }),
+    },
+    Setting {
         name: "container-check-ms",
         placeholder: "MS",
         default: Preset::Is("60000"),

@@ -107,7 +107,7 @@ fn a_clients_reconfig_ends_with_its_connection_at_a_change_of_leader() {
         met: Vec::new(),
     });
     let mut trio = holding(trio, NodeInput::client(CONN, 0, request));
-    trio.expected_hangup = Some(CloseCause::Outage(Outage::NoLeader));
+    trio.expected_hangup = Some(CloseCause::LeaderChanged);
     change_leader(&mut trio);
     assert_eq!(trio.expected_hangup, None);
     assert_eq!(outcome(trio), (vec![], 3, 1));

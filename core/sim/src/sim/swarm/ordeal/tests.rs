@@ -1,4 +1,4 @@
-//! An ordeal must not blame a cluster for a refusal that its limits allow.
+//! An ordeal must blame a cluster exactly for what it does wrong.
 
 use super::*;
 use crate::config::Flaw;
@@ -33,4 +33,46 @@ fn a_throttled_lock_request_is_repeated() {
         assert!((1..=6).any(|seed| sees_refusal(seed, Some(Flaw::ThrottlingEndsRecipe))));
     }
     assert!(!(1..=6).any(|seed| sees_refusal(seed, None)));
+}
+
+/// Runs one trouble on a new cluster. Returns the violated property, or else whether it finished.
+fn ride_out(seed: u64, trouble: Trouble, grace: Option<Span>) -> Result<bool, String> {
+    let mut settings = SimSettings::as_shipped(3);
+    settings.node.outage_grace = grace.unwrap_or(settings.node.outage_grace);
+    let mut sim = Sim::launch(settings, seed);
+    assert_eq!(recover(&mut sim), None);
+    let mut ordeal = Ordeal {
+        voters: sim.nodes().collect(),
+        sim: &mut sim,
+        gathered: &mut Gathered::default(),
+        rng: Rng::new(seed),
+        wanted: None,
+        learners: Vec::new(),
+        is_stranded: false,
+    };
+    let has_finished = ordeal.ride_out(trouble).is_ok();
+    match first_violation(&sim) {
+        Some(failure) => Err(format!("{}: {}", failure.name, failure.text)),
+        None => Ok(has_finished),
+    }
+}
+
+#[test]
+fn a_cluster_as_shipped_rides_out_every_trouble() {
+    for trouble in Trouble::ALL {
+        for seed in 1..=3 {
+            let outcome = ride_out(seed, trouble, None);
+            assert_eq!(outcome, Ok(true), "{trouble:?}, seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn without_the_grace_period_stalled_links_disconnect_clients() {
+    use Trouble::{AllLinksStall, FollowerLinksStall, LeaderLinksStall};
+    for trouble in [FollowerLinksStall, LeaderLinksStall, AllLinksStall] {
+        let failure = (1..=3).find_map(|seed| ride_out(seed, trouble, Some(Span(0))).err());
+        let is_noticed = failure.is_some_and(|text| text.starts_with("short-outage-keeps-clients"));
+        assert!(is_noticed, "{trouble:?}");
+    }
 }
