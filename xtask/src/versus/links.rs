@@ -1,12 +1,15 @@
 //! The links between the members of an ensemble, as relays that can stall or lose packets (Linux).
 
 use core::sync::atomic::{AtomicU32, Ordering};
-use std::fs;
+use std::fs::{self, File};
+use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::os::fd::FromRawFd;
 use std::process::Command;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
+use nix::libc;
 use otterkeeper_rig::member::Member;
 use otterkeeper_rig::relay::{Direction, Relay};
 
@@ -107,15 +110,7 @@ fn relay_host(member: &Member) -> String {
 
 /// Which of these processes has opened a connection.
 fn caller(connection: &TcpStream, processes: &[AtomicU32]) -> Option<usize> {
-    let [from, to] = [connection.peer_addr().ok()?, connection.local_addr().ok()?]
-        .map(|address| format!("0100007F:{:04X}", address.port()));
-    let ends = format!("{from} {to}");
-    // The table may skip a socket while others come and go.
-    let inode = (0..3).find_map(|_| {
-        let table = fs::read_to_string("/proc/net/tcp").ok()?;
-        let (_, columns) = table.split_once(&ends)?;
-        columns.split_whitespace().nth(6).map(str::to_owned)
-    })?;
+    let inode = caller_inode(connection)?;
     let socket = format!("socket:[{inode}]");
     processes.iter().position(|pid| {
         let files = fs::read_dir(format!("/proc/{}/fd", pid.load(Ordering::Relaxed)));
@@ -123,4 +118,63 @@ fn caller(connection: &TcpStream, processes: &[AtomicU32]) -> Option<usize> {
         let mut targets = files.filter_map(|file| fs::read_link(file.path()).ok());
         targets.any(|target| target.as_os_str() == &*socket)
     })
+}
+
+/// The inode of the socket at the other end of a connection on 127.0.0.1, from `sock_diag(7)`.
+/// While clients keep reconnecting, `/proc/net/tcp` is so long that members would give up dialling.
+fn caller_inode(connection: &TcpStream) -> Option<u32> {
+    const AF_NETLINK: i32 = 16;
+    const NETLINK_SOCK_DIAG: i32 = 4;
+    const SOCK_DIAG_BY_FAMILY: [u8; 2] = 20_u16.to_ne_bytes();
+    const NLM_F_REQUEST: [u8; 2] = 1_u16.to_ne_bytes();
+    const LOOPBACK: [u8; 16] = [127, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+    const INODE_OFFSET: usize = 84;
+    let ends = [connection.peer_addr().ok()?, connection.local_addr().ok()?];
+    let [from, to] = ends.map(|address| address.port().to_be_bytes());
+    let header: [&[u8]; 4] = [
+        &72_u32.to_ne_bytes(),
+        &SOCK_DIAG_BY_FAMILY,
+        &NLM_F_REQUEST,
+        &[0; 8],
+    ];
+    let tcp_in_any_state = [
+        libc::AF_INET as u8,
+        libc::IPPROTO_TCP as u8,
+        0,
+        0,
+        !0,
+        !0,
+        !0,
+        !0,
+    ];
+    // It ends with any interface, and no cookie.
+    let socket_id: [&[u8]; 6] = [&from, &to, &LOOPBACK, &LOOPBACK, &[0; 4], &[!0; 8]];
+    let request = [&header.concat()[..], &tcp_in_any_state, &socket_id.concat()].concat();
+    // SAFETY: the call touches no memory, and nothing else owns the new descriptor.
+    let mut kernel = unsafe {
+        let descriptor = libc::socket(AF_NETLINK, libc::SOCK_DGRAM, NETLINK_SOCK_DIAG);
+        (descriptor >= 0).then(|| File::from_raw_fd(descriptor))?
+    };
+    kernel.write_all(&request).ok()?;
+    let mut reply = [0; 1_024];
+    let length = kernel.read(&mut reply).ok()?;
+    let inode = reply[..length].get(INODE_OFFSET..)?.first_chunk()?;
+    (reply[4..6] == SOCK_DIAG_BY_FAMILY).then_some(u32::from_ne_bytes(*inode))
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn the_process_that_opened_a_connection_is_found() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let _opened = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let (accepted, _) = listener.accept().unwrap();
+        let processes = [0, std::process::id()].map(AtomicU32::new);
+        assert_eq!(caller(&accepted, &processes), Some(1));
+        assert_eq!(caller(&accepted, &processes[..1]), None);
+    }
 }

@@ -15,17 +15,21 @@ use super::run::Run;
 /// A quarter of the usual period of a container's CPU limit.
 const CPU_SLICE: Duration = Duration::from_millis(25);
 
-/// Both directions of each of these links, which must carry a connection.
+/// Both directions of each of these links.
 fn directions(run: &Run, links: &[(usize, usize)]) -> Result<Vec<Arc<Direction>>> {
     let relays = run.ensemble.links()?;
-    let all = Vec::from_iter(
-        links
-            .iter()
-            .flat_map(|(one, other)| relays.between(*one, *other)),
-    );
-    let is_used = |direction: &Arc<Direction>| direction.connections() > 0;
-    ensure!(all.iter().all(is_used), "a link bypasses its relay");
-    Ok(all)
+    let both = |(one, other): &(usize, usize)| relays.between(*one, *other);
+    Ok(links.iter().flat_map(both).collect())
+}
+
+/// Checks that there is a connection to cut. ZooKeeper's followers sometimes have none.
+pub(super) fn check_connected(run: &Run, link: (usize, usize)) -> Result<()> {
+    let directions = directions(run, &[link])?;
+    let is_used = directions
+        .iter()
+        .all(|direction| direction.connections() > 0);
+    ensure!(is_used, "no connection passes through the link's relay");
+    Ok(())
 }
 
 /// Holds back everything on these links until `time`, and leaves the cuts in `run`. Nothing is lost

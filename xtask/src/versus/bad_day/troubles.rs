@@ -163,6 +163,9 @@ impl Trouble {
 
     pub(super) fn connect_clients(self, run: &mut Run, programs: &Programs) -> Result<()> {
         let (leader, follower, bystander) = (run.leader, run.follower, run.bystander);
+        if self == Self::FollowersApart {
+            faults::check_connected(run, (follower, bystander))?;
+        }
         let in_order = |servers: &str, order: [usize; 3]| {
             let servers = Vec::from_iter(servers.split(','));
             order.map(|member| servers[member]).join(",")
