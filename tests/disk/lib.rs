@@ -7,9 +7,11 @@
 //! `bad-block INODE OFFSET` for a byte that `pread` cannot read. Anything else is a healthy disk.
 //!
 //! With `OTTERKEEPER_UNSYNCED`, that folder records what a power cut could take (`unsynced`).
+//! With `OTTERKEEPER_BLOCKING_CALLS`, that file records the node's own file calls (`blocking`).
 //! `OTTERKEEPER_SYNC_US` adds a fixed latency to each sync, and costs a benchmark nothing else.
 #![cfg(target_os = "linux")]
 
+mod blocking;
 mod unsynced;
 
 use core::cell::Cell;
@@ -18,7 +20,7 @@ use core::time::Duration;
 use std::env;
 use std::ffi::OsString;
 use std::fs::{read_link, read_to_string};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::thread::sleep;
 
@@ -62,15 +64,20 @@ fn path_of(file: c_int) -> PathBuf {
     read_link(format!("/proc/self/fd/{file}")).unwrap_or_default()
 }
 
-fn delay_read(file: c_int) {
-    if SWITCH.is_none() || IS_OWN_CALL.get() || !is_on_disk(file) {
-        return;
-    }
-    if let Some(delay) = delay(&state(), "slow-all ") {
-        let path = path_of(file);
-        if !path.starts_with("/proc") && !path.starts_with("/sys") {
-            sleep(delay);
-        }
+fn is_of_kernel(path: &Path) -> bool {
+    let folders = ["/proc", "/sys", "/dev/urandom", "/dev/null"];
+    folders.iter().any(|folder| path.starts_with(folder))
+}
+
+fn before_reading(file: c_int) {
+    blocking::note_file("read", file);
+    if SWITCH.is_some()
+        && !IS_OWN_CALL.get()
+        && is_on_disk(file)
+        && let Some(delay) = delay(&state(), "slow-all ")
+        && !is_of_kernel(&path_of(file))
+    {
+        sleep(delay);
     }
 }
 
@@ -104,6 +111,7 @@ fn while_reading(file: c_int, bytes: Range<u64>) -> Fault {
 
 /// Syncs a file with this system call, which hangs in these states.
 fn sync(call: c_long, file: c_int, hangs_in: &[&str]) -> c_int {
+    blocking::note_file("sync", file);
     while hangs_in.contains(&state().trim()) {
         sleep(Duration::from_millis(10));
     }
@@ -163,7 +171,8 @@ fn is_on_disk(file: c_int) -> bool {
 /// As for the function of this name in the C library.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn write(file: c_int, bytes: *const c_void, count: size_t) -> ssize_t {
-    let fault = if SWITCH.is_some() && is_on_disk(file) {
+    blocking::note_file("write", file);
+    let fault = if SWITCH.is_some() && !IS_OWN_CALL.get() && is_on_disk(file) {
         while_writing(file)
     } else {
         Ok(())
@@ -183,6 +192,7 @@ pub unsafe extern "C" fn pwrite64(
     count: size_t,
     offset: off64_t,
 ) -> ssize_t {
+    blocking::note_file("write", file);
     answer(while_writing(file), || {
         own_calls(|| unsynced::note(file, offset.cast_unsigned(), count));
         // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
@@ -199,7 +209,7 @@ pub unsafe extern "C" fn pread64(
     count: size_t,
     offset: off64_t,
 ) -> ssize_t {
-    delay_read(file);
+    before_reading(file);
     let start = offset.cast_unsigned();
     let fault = while_reading(file, start..start.saturating_add(count as u64));
     // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
@@ -212,7 +222,7 @@ pub unsafe extern "C" fn pread64(
 /// As for the function of this name in the C library.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn read(file: c_int, bytes: *mut c_void, count: size_t) -> ssize_t {
-    delay_read(file);
+    before_reading(file);
     // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
     unsafe { libc::syscall(libc::SYS_read, file, bytes, count) as ssize_t }
 }

@@ -1,5 +1,6 @@
 //! The promises to clients hold on a host whose disk is full or whose clock is wrong.
 
+mod heartbeats;
 mod repairs;
 mod stalls;
 

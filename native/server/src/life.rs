@@ -1,34 +1,38 @@
 //! Drives this server's [`Lifecycle`]: gives it the time and the node, stores its record, and has
 //! the [`Network`] greet and reach other servers.
+//!
+//! Another thread stores the record, so that the node keeps running meanwhile. Until it has
+//! finished, further inputs and outputs wait here, and whatever relies on the lifecycle's state
+//! must wait for [`Life::stored`].
 
-use core::cell::{OnceCell, RefCell};
+mod directory;
+
+use core::cell::{Cell, OnceCell, RefCell};
 use core::time::Duration;
+use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 
 use anyhow::Context;
 use otterkeeper_api::take_over::{Switch, TakeOver};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::base::time::Time;
-use otterkeeper_node::lifecycle::{
-    Addresses, Input, Lifecycle, Output, Phase, Record, Status, Task,
-};
-use otterkeeper_node::node::{Admin, Inheritance, View};
+use otterkeeper_node::lifecycle::{Addresses, Input, Lifecycle, Output, Phase, Status, Task};
+use otterkeeper_node::node::{Admin, Inheritance, NodeInput, View};
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
 
+use self::directory::Directory;
 use crate::driver::NodeHandle;
 use crate::driver::budget::Budget;
 use crate::os::clock::Clock;
-use crate::storage::files::lacks_descriptors;
 use crate::storage::identity::{Cluster, DataDir, Identity};
 use crate::storage::new_cluster;
 use crate::storage::record::Started;
-use crate::telemetry::damage::Damage;
 use crate::telemetry::log_limit::Warnings;
 
 /// Supplies ZooKeeper's data and its last zxid, if this server is chosen to import them.
-pub(crate) type Importer = Box<dyn FnOnce() -> anyhow::Result<(Inheritance, u64)>>;
+pub(crate) type Importer = Box<dyn FnOnce() -> anyhow::Result<(Inheritance, u64)> + Send>;
 
 /// What the lifecycle needs from the connections to other servers.
 pub(crate) trait Network {
@@ -51,9 +55,13 @@ struct Shared {
     importer: RefCell<Option<Importer>>,
     /// Present once this process has begun a take-over, with its report once that is complete.
     switch: RefCell<Option<Option<Switch>>>,
-    /// The file that holds the lifecycle's record, as it is on disk.
-    identity: RefCell<Identity>,
-    data: DataDir,
+    directory: Directory,
+    /// Whether an output is waiting for the disk. It stays set if that fails.
+    is_storing: Cell<bool>,
+    waiting_inputs: RefCell<VecDeque<Input>>,
+    waiting_outputs: RefCell<VecDeque<Output>>,
+    /// Notified when `is_storing` is cleared.
+    has_stored: Notify,
     warnings: Warnings,
     /// Absent until the cluster has been formed.
     hub: RefCell<Option<NodeHandle>>,
@@ -76,8 +84,11 @@ impl Life {
             network,
             importer: RefCell::new(importer),
             switch: RefCell::default(),
-            identity: RefCell::new(identity),
-            data,
+            directory: Directory::new(data, identity),
+            is_storing: Cell::new(false),
+            waiting_inputs: RefCell::default(),
+            waiting_outputs: RefCell::default(),
+            has_stored: Notify::new(),
             warnings: Warnings::default(),
             hub: RefCell::default(),
             refused: OnceCell::new(),
@@ -86,27 +97,28 @@ impl Life {
     }
 
     pub(crate) fn id(&self) -> NodeId {
-        self.0.identity.borrow().node
+        self.0.directory.identity().node
     }
 
     pub(crate) fn identity(&self) -> Identity {
-        self.0.identity.borrow().clone()
+        self.0.directory.identity().clone()
     }
 
-    pub(crate) fn data(&self) -> &DataDir {
-        &self.0.data
+    /// Whether the data directory is still at its path; `None` if that cannot be checked now.
+    pub(crate) async fn has_directory(&self) -> Option<bool> {
+        self.0.directory.is_in_place().await
     }
 
     /// The ID of the cluster that this server belongs to.
     pub(crate) fn cluster(&self) -> Option<String> {
-        let identity = self.0.identity.borrow();
+        let identity = self.0.directory.identity();
         Some(identity.cluster.as_ref()?.id.to_string())
     }
 
-    /// Reports that the node has started.
+    /// Reports that the node has started. It must take no step before [`Self::stored`].
     pub(crate) fn attach(&self, hub: NodeHandle) {
         self.0.hub.replace(Some(hub));
-        self.tell(Input::Booted);
+        self.handle(Input::Booted);
     }
 
     /// The node, once the cluster has been formed.
@@ -128,11 +140,45 @@ impl Life {
         }
     }
 
+    /// Gives the lifecycle an input, as soon as its state is durable.
     pub(crate) fn tell(&self, input: Input) {
+        if !self.is_storing() {
+            self.handle(input);
+        } else if !matches!(input, Input::Tick) {
+            self.0.waiting_inputs.borrow_mut().push_back(input);
+        }
+    }
+
+    /// Like [`Self::tell`], and waits until the effects are durable too.
+    pub(crate) async fn tell_and_wait(&self, input: Input) {
+        self.stored().await;
+        self.handle(input);
+        self.stored().await;
+    }
+
+    fn handle(&self, input: Input) {
         self.update(|life, now, node| life.handle(now, input, node));
     }
 
-    /// Changes the lifecycle. Its outputs block the thread, so no handshake gets ahead of the disk.
+    pub(crate) fn is_storing(&self) -> bool {
+        self.0.is_storing.get()
+    }
+
+    /// Waits until the lifecycle's state is durable, and all outputs are carried out. That holds
+    /// until the caller's next `await`. It never returns after a failure of the disk.
+    pub(crate) async fn stored(&self) {
+        while self.is_storing() {
+            self.0.has_stored.notified().await;
+        }
+    }
+
+    /// Waits until nothing more is being written, so that a graceful stop loses nothing.
+    pub(crate) async fn flush(&self) {
+        self.stored().await;
+        self.0.directory.wait_until_idle().await;
+    }
+
+    /// Changes the lifecycle. If the change can have outputs, call it right after [`Self::stored`].
     pub(crate) fn update<R>(
         &self,
         change: impl FnOnce(&mut Lifecycle, Time, Option<View<'_>>) -> R,
@@ -142,29 +188,66 @@ impl Life {
             Some(hub) => hub.with_view(|view| change(&mut life.borrow_mut(), now, Some(view))),
             None => change(&mut life.borrow_mut(), now, None),
         };
-        let next = || life.borrow_mut().next_output();
-        while let Some(output) = next() {
-            if !self.is_stopping()
+        self.carry_out_all();
+        result
+    }
+
+    fn carry_out_all(&self) {
+        while let Some(output) = self.next_output() {
+            if self.is_storing() && !is_urgent(&output) {
+                self.0.waiting_outputs.borrow_mut().push_back(output);
+            } else if !self.is_stopping()
                 && let Err(error) = self.carry_out(output)
             {
                 self.stop(format!("{error:#}"));
             }
         }
-        result
+    }
+
+    fn next_output(&self) -> Option<Output> {
+        let mut waiting = self.0.waiting_outputs.borrow_mut();
+        let released = waiting.pop_front_if(|_| !self.is_storing());
+        released.or_else(|| self.0.life.borrow_mut().next_output())
+    }
+
+    /// Starts an output that needs the disk. An error ends the process.
+    fn store(&self, work: impl AsyncFnOnce(&Self) -> anyhow::Result<()> + 'static) {
+        self.0.is_storing.set(true);
+        let this = self.clone();
+        spawn_local(async move {
+            match work(&this).await {
+                Ok(()) => this.resume(),
+                Err(error) => this.stop(format!("{error:#}")),
+            }
+        });
+    }
+
+    /// Continues with what has waited for the disk, until something needs it again.
+    fn resume(&self) {
+        self.0.is_storing.set(false);
+        self.carry_out_all();
+        while !self.is_storing() {
+            let Some(input) = self.0.waiting_inputs.borrow_mut().pop_front() else {
+                return self.0.has_stored.notify_waiters();
+            };
+            self.handle(input);
+        }
     }
 
     fn carry_out(&self, output: Output) -> anyhow::Result<()> {
         let node = || self.node().context("the node has not started");
         let network = || self.0.network.upgrade().context("the server has stopped");
         match output {
-            Output::Store(record) => self.save(&record)?,
-            Output::Remember(record) => {
-                if let Err(error) = self.save(&record) {
-                    self.0.warnings.warn(&format!("{error:#}"));
+            Output::Store(record) => self.store(async |this| this.0.directory.save(record).await),
+            Output::Remember(record) => self.store(async |this| {
+                if let Err(error) = this.0.directory.save(record).await {
+                    this.0.warnings.warn(&format!("{error:#}"));
                 }
-            }
-            Output::Clear => self.0.data.clear()?,
-            Output::Fill { level } => self.import(level)?,
+                Ok(())
+            }),
+            Output::Clear => self
+                .store(async |this| Ok(this.0.directory.change(|data, _| data.clear()).await??)),
+            Output::Fill { level } => self.store(async move |this| this.import(level).await),
             Output::Boot => {
                 self.0.importer.take();
                 self.0.news.notify_one();
@@ -192,54 +275,43 @@ impl Life {
         Ok(())
     }
 
-    fn save(&self, record: &Record) -> anyhow::Result<()> {
-        let saved = self.0.data.save(&mut self.0.identity.borrow_mut(), record);
-        saved.context("cannot store the member's identity")
-    }
-
-    /// Stores the address for clients that the configuration has taken over, unless it is stored.
-    /// Returns whether it was new.
-    pub(crate) fn remember_clients(&self, clients: &str) -> anyhow::Result<bool> {
-        let mut identity = self.identity();
-        if identity.clients.replace(clients.to_owned()).as_deref() == Some(clients) {
-            return Ok(false);
+    /// Starts to store the address for clients that the configuration has taken over, unless it is
+    /// stored. Returns whether it was new.
+    pub(crate) fn remember_clients(&self, clients: &str) -> bool {
+        if self.0.directory.identity().clients.as_deref() == Some(clients) {
+            return false;
         }
-        self.0.data.store(&identity)?;
-        self.0.identity.replace(identity);
-        Ok(true)
+        let (this, clients) = (self.clone(), clients.to_owned());
+        spawn_local(async move {
+            if let Err(error) = this.0.directory.save_clients(clients).await {
+                tracing::warn!("cannot store the member's identity: {error}");
+            }
+        });
+        true
     }
 
-    /// Rewrites the file `identity` if it is damaged, or if an older release left out the checksum.
-    pub(crate) fn mend_identity(&self) {
-        let (data, identity) = (&self.0.data, self.0.identity.borrow());
-        let (is_equal, has_checksum) = match data.compare(&identity) {
-            Err(error) if lacks_descriptors(&error) => return,
-            compared => compared.unwrap_or_default(),
+    /// Rewrites the file `identity` and the markers if they are damaged.
+    pub(crate) async fn mend_files(&self) {
+        self.stored().await;
+        let record = self.0.life.borrow().record().clone();
+        self.0.directory.mend(record).await;
+    }
+
+    async fn import(&self, level: u32) -> anyhow::Result<()> {
+        let importer = self.0.importer.take();
+        let importer = importer.context("this server has nothing to import")?;
+        let own = self.0.life.borrow().settings().clone();
+        let fill = move |directory: &DataDir, identity: &mut Identity| {
+            let ((data, zxid), path) = (importer()?, directory.path());
+            let addresses = (own.address, own.clients);
+            new_cluster::fill(path, identity, addresses, data.at_level(level))
+                .with_context(|| format!("{} cannot be written", path.display()))?;
+            anyhow::Ok(zxid)
         };
-        if !is_equal {
-            Damage::Identity.found("the identity file is damaged or missing");
-        }
-        if is_equal && has_checksum || data.store(&identity).is_ok() {
-            Damage::Identity.repaired();
-        }
-    }
-
-    fn import(&self, level: u32) -> anyhow::Result<()> {
-        let (data, zxid) = self
-            .0
-            .importer
-            .take()
-            .context("this server has nothing to import")?()?;
-        let (own, path) = (self.0.life.borrow().settings().clone(), self.0.data.path());
-        new_cluster::fill(
-            path,
-            &self.identity(),
-            (own.address, own.clients),
-            data.at_level(level),
-        )
-        .with_context(|| format!("{} cannot be written", path.display()))?;
-        self.tell(Input::Filled { is_mirror: false });
-        tracing::info!("imported ZooKeeper's data as of zxid {zxid:#x}");
+        let zxid = self.0.directory.change(fill).await??;
+        self.handle(Input::Filled { is_mirror: false });
+        let done = Output::Info(format!("imported ZooKeeper's data as of zxid {zxid:#x}"));
+        self.0.waiting_outputs.borrow_mut().push_back(done);
         Ok(())
     }
 
@@ -265,7 +337,7 @@ impl Life {
             if let Some(sentence) = self.0.refused.get() {
                 return Err(sentence.clone());
             }
-            if let Some(cluster) = &self.0.identity.borrow().cluster {
+            if let Some(cluster) = &self.0.directory.identity().cluster {
                 return Ok(cluster.clone());
             }
             let _ = timeout(self.interval(), self.0.news.notified()).await;
@@ -355,4 +427,21 @@ impl Life {
         }
         self.0.life.borrow().check_no_rival()
     }
+}
+
+/// Whether an output must reach the node before its next message from a peer, although an earlier
+/// one is not durable yet. Each of these only restricts or informs the node, and none lets it act
+/// on the new record.
+const fn is_urgent(output: &Output) -> bool {
+    matches!(
+        output,
+        Output::Tell(
+            NodeInput::Yield
+                | NodeInput::OldCopy
+                | NodeInput::Provisional(true)
+                | NodeInput::FoundingLevel(_)
+                | NodeInput::EarlierPromise(_)
+                | NodeInput::PeerPromise { .. }
+        )
+    )
 }

@@ -18,6 +18,7 @@ mod stray_data;
 
 use core::cell::{Cell, OnceCell};
 use core::net::SocketAddr;
+use core::time::Duration;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_node::node::NodeInput;
 use tokio::task::spawn_local;
+use tokio::time::timeout;
 
 use self::facts::Machine;
 use self::ports::{Ports, listed_settings};
@@ -41,13 +43,16 @@ use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
 use crate::membership;
 use crate::migration::follower::Follower;
 use crate::os::open_files::{self, Purpose};
-use crate::os::service_manager;
+use crate::os::{background, service_manager};
 use crate::peer::{Links, Peers};
 use crate::settings::{Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
 use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
 use crate::telemetry::{audit, foreign_folder, logging};
+
+/// How long a graceful stop waits for the identity to be stored.
+const FLUSH_LIMIT: Duration = Duration::from_secs(1);
 
 /// A member with valid settings that has not started yet.
 pub struct Launch {
@@ -157,19 +162,29 @@ async fn serve(
         formed = peers.life().formed() => formed.map_err(|why| anyhow!(why))?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
-    import_once::spend(&server)?;
-    let reopen = || Store::open(&server.data, &peers.life().identity(), &patience);
-    let store = store.map_or_else(reopen, Ok).with_context(unusable)?;
+    let boot = async {
+        import_once::spend(&server).await?;
+        let store = match store {
+            Some(store) => Ok(store),
+            None => reopen_store(&server, &peers, &patience).await,
+        };
+        let started = start_node(&server, &cluster, store.with_context(unusable)?, &peers);
+        let (driver, hub) = started.await.with_context(unusable)?;
+        patience.set(true);
+        hub.set_limits(server.limits, peers.budget().enforced_share());
+        membership::watch_over(&peers, &hub);
+        peers.life().attach(hub.clone());
+        // The node must promise nothing that a restart would forget.
+        peers.life().stored().await;
+        anyhow::Ok((driver, hub))
+    };
     let (driver, hub) = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        started = start_node(&server, &cluster, store, &peers) => started.with_context(unusable)?,
+        sentence = peers.life().refused() => bail!("{sentence}"),
+        started = boot => started?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
-    patience.set(true);
-    hub.set_limits(server.limits, peers.budget().enforced_share());
-    membership::watch_over(&peers, &hub);
-    peers.life().attach(hub.clone());
     warm_up::begin(&peers, &hub, server.ready_wait);
     spawn_local(http::config_acl::repair(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));
@@ -221,6 +236,12 @@ fn open_directory(
     ))
 }
 
+async fn reopen_store(server: &Setup, peers: &Peers, patience: &Patience) -> anyhow::Result<Store> {
+    let (data, identity) = (server.data.clone(), peers.life().identity());
+    let patience = patience.clone();
+    background::run("load", move || Store::open(&data, &identity, &patience)).await?
+}
+
 fn start_audit_log(server: &Setup) -> anyhow::Result<()> {
     let Some(file) = &server.audit_log else {
         return Ok(());
@@ -262,6 +283,8 @@ async fn start_node(
         snapshot: Cell::default(),
     });
     hub.hear(NodeInput::MemoryShare(machine.budget.enforced_share()));
+    // The first step must know whether the disk is full.
+    machine.report_disk_space().await;
     spawn_local(Rc::clone(&machine).report());
     spawn_local(memory::free_when_quiet(hub.clone()));
     let scrubber = Rc::new(Scrubber {
@@ -289,10 +312,15 @@ async fn drive(
     let stopped = async {
         stop.next().await;
         service_manager::stopping();
+        let leave = async {
+            leave(&hub).await;
+            // A store that is cut short is as safe as a crash.
+            let _ = timeout(FLUSH_LIMIT, peers.life().flush()).await;
+        };
         // A second signal ends it at once.
         tokio::select! {
             () = stop.next() => {}
-            () = leave(&hub) => {}
+            () = leave => {}
         }
     };
     let refused = tokio::select! {

@@ -8,6 +8,7 @@ compile_error!(
 
 pub mod address;
 pub mod atomic_file;
+pub(crate) mod background;
 pub(crate) mod clock;
 pub(crate) mod java_process;
 pub(crate) mod memory;

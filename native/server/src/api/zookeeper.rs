@@ -28,9 +28,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::BytesMut;
-pub(crate) use collect::host_name;
+pub(crate) use collect::{directory_bytes, host_name};
 pub(crate) use forming::serve_words;
-pub(crate) use listing::Listing;
 use otterkeeper_node::base::id::ConnId;
 pub use sasl::Users;
 use tokio::net::TcpListener;
@@ -201,6 +200,14 @@ impl Server {
             if let Some(listing) = self.listing(word) {
                 let words = self.words.clone();
                 let text = move || four_letter_words::answer(word, &words, || listing.complete());
+                return super::elsewhere(text).await.unwrap_or_default();
+            }
+            if matches!(word, "conf" | "dirs") {
+                let (words, (mut facts, more)) = (self.words.clone(), self.facts(word));
+                let text = move || {
+                    facts.directory_bytes = directory_bytes(&facts.conf.data);
+                    four_letter_words::answer_whole(word, &words, || (facts, more))
+                };
                 return super::elsewhere(text).await.unwrap_or_default();
             }
         }

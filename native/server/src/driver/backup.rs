@@ -8,18 +8,16 @@ use core::time::Duration;
 use std::io;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::SystemTime;
 
 use humantime::{format_duration, format_rfc3339_seconds};
-use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 
 use self::archive::Archive;
 use crate::driver::NodeHandle;
 use crate::driver::memory::TreeCopy;
-use crate::os::lower_priority;
+use crate::os::background;
 use crate::storage::identity::RandomId;
 
 /// How often the server checks whether a backup is due. This is also the shortest interval.
@@ -165,17 +163,10 @@ async fn run(archive: Archive, interval: Duration, hub: NodeHandle) {
     }
 }
 
-/// Runs `work` on a thread of its own. A task of the runtime would delay the server's exit while the disk hangs.
 async fn in_background<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    let (sender, outcome) = oneshot::channel();
-    thread::Builder::new().name("backup".into()).spawn(|| {
-        lower_priority();
-        // The server may be stopping.
-        let _ = sender.send(work());
-    })?;
-    outcome.await.map_err(io::Error::other)?
+    background::run_at_low_priority("backup", work).await?
 }
 
 #[cfg(test)]

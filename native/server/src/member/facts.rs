@@ -16,7 +16,7 @@ use tokio::task::yield_now;
 use crate::api;
 use crate::driver::budget::Budget;
 use crate::driver::{NodeHandle, memory};
-use crate::os::free_bytes;
+use crate::os::{background, free_bytes};
 use crate::storage::snapshots::name_of;
 use crate::storage::wal::reusable_bytes;
 use crate::telemetry::damage::Damage;
@@ -46,7 +46,7 @@ impl Machine {
     pub(super) async fn report(self: Rc<Self>) {
         let mut logged = Logged::default();
         loop {
-            self.report_disk_space();
+            self.report_disk_space().await;
             // Lets the node take the report.
             yield_now().await;
             self.hub.with_view(|view| {
@@ -58,19 +58,28 @@ impl Machine {
         }
     }
 
-    pub(super) fn report_disk_space(&self) {
+    pub(super) async fn report_disk_space(&self) {
         let in_force = self.hub.with_view(|view| Some(view.snapshot()?.last));
-        if self.snapshot.get().0 != in_force {
-            let file = in_force.map(|last| self.data.join("snapshots").join(name_of(last)));
-            let length = file.and_then(|file| Some(file.metadata().ok()?.len()));
-            self.snapshot.set((in_force, length.unwrap_or(0)));
-        }
+        let (data, (measured, length)) = (self.data.clone(), self.snapshot.get());
+        let measure = move || {
+            let length = if measured == in_force {
+                Some(length)
+            } else {
+                let file = in_force.map(|last| data.join("snapshots").join(name_of(last)));
+                file.and_then(|file| Some(file.metadata().ok()?.len()))
+            };
+            (free_bytes(&data), length.unwrap_or(0))
+        };
+        let Ok((free, length)) = background::run("disk-space", measure).await else {
+            return;
+        };
+        self.snapshot.set((in_force, length));
         let mut space = DiskSpace::default();
         // A disk that does not say how full it is has room.
-        space.free = free_bytes(&self.data).unwrap_or(u64::MAX);
+        space.free = free.unwrap_or(u64::MAX);
         space.reusable = reusable_bytes();
         space.reserve = self.disk_reserve;
-        space.snapshot_file = self.snapshot.get().1;
+        space.snapshot_file = length;
         self.hub.hear(NodeInput::DiskSpace(space));
     }
 }

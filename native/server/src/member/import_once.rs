@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind};
 
 use anyhow::Context;
 
+use crate::os::background;
 use crate::settings::Setup;
 
 /// Why an empty server must neither import nor found a cluster, if that is so.
@@ -21,16 +22,18 @@ pub(super) fn refusal(server: &Setup) -> Option<String> {
 }
 
 /// Call it before the member serves a client.
-pub(super) fn spend(server: &Setup) -> anyhow::Result<()> {
+pub(super) async fn spend(server: &Setup) -> anyhow::Result<()> {
     let Some(permit) = &server.import_once else {
         return Ok(());
     };
-    let delete = || -> io::Result<()> {
-        match fs::remove_file(permit) {
+    let file = permit.clone();
+    let delete = move || -> io::Result<()> {
+        match fs::remove_file(&file) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             removed => removed?,
         }
-        File::open(std::path::absolute(permit)?.with_file_name("."))?.sync_all()
+        File::open(std::path::absolute(&file)?.with_file_name("."))?.sync_all()
     };
-    delete().with_context(|| format!("cannot delete --import-once {}", permit.display()))
+    let deleted = background::run("import", delete).await.flatten();
+    deleted.with_context(|| format!("cannot delete --import-once {}", permit.display()))
 }

@@ -1,16 +1,15 @@
 //! Loads the tree and replays the log on another thread, so that probes are answered meanwhile.
 
 use std::path::PathBuf;
-use std::thread;
 use std::time::Instant;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::node::{Boot, Node};
-use tokio::sync::oneshot;
 
 use crate::driver::memory;
+use crate::os::background;
 use crate::storage::{identity, store};
 
 pub(super) async fn node(
@@ -38,14 +37,7 @@ pub(super) async fn node(
         tracing::info!("loaded {znodes} znodes in {:.1?}", begun.elapsed());
         Ok(node)
     };
-    let (sender, loaded) = oneshot::channel();
-    // A task of the runtime would keep a stopped server from exiting.
-    thread::Builder::new()
-        .name("load".into())
-        .spawn(|| drop(sender.send(load())))?;
-    let node = loaded
-        .await
-        .context("loading panicked; this is a bug, please report it")?;
+    let node = background::run("load", load).await?;
     memory::release().await;
     node
 }

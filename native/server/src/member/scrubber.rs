@@ -5,20 +5,16 @@ use core::cell::Cell;
 use core::time::Duration;
 use std::path::Path;
 use std::rc::Rc;
-use std::thread;
 
 use otterkeeper_node::internal::snapshot_health;
-use otterkeeper_node::lifecycle::Lifecycle;
 use otterkeeper_node::node::{self, NodeInput};
-use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::facts::Machine;
 use crate::driver::disk::LogInspector;
 use crate::life::Life;
-use crate::os;
-use crate::storage::files::create_directory;
-use crate::storage::markers;
+use crate::os::background;
+use crate::storage::files::create_folders;
 use crate::storage::scrub::{self, DamagedSegment};
 use crate::telemetry::damage::Damage;
 
@@ -39,9 +35,9 @@ impl Scrubber {
     pub(super) async fn watch_directory(self: Rc<Self>) {
         loop {
             sleep(WATCH_EVERY).await;
-            let is_gone = !self.has_directory();
+            let is_gone = !self.has_directory().await;
             if is_gone != self.reported.get().directory {
-                self.report();
+                self.report().await;
             }
         }
     }
@@ -49,40 +45,32 @@ impl Scrubber {
     pub(super) async fn run(self: Rc<Self>, pause: Duration) {
         loop {
             sleep(pause).await;
-            if self.has_directory() {
-                self.life.mend_identity();
-                self.check_markers();
+            if self.has_directory().await {
+                self.life.mend_files().await;
                 self.check_log(pause).await;
                 self.check_snapshot().await;
             }
             if found() != self.reported.get() {
-                self.report();
+                self.report().await;
             }
         }
     }
 
     /// Tells the node what is damaged. It answers damaged data with a new snapshot.
-    fn report(&self) {
-        self.reported.set(found());
-        self.machine.report_disk_space();
-        self.machine.hub.hear(NodeInput::Damage(found()));
+    async fn report(&self) {
+        self.machine.report_disk_space().await;
+        let damage = found();
+        self.reported.set(damage);
+        self.machine.hub.hear(NodeInput::Damage(damage));
     }
 
-    fn has_directory(&self) -> bool {
-        let is_gone = !self.life.data().is_in_place();
-        let sentence = || format!("the data directory {} is gone", self.machine.data.display());
-        Damage::Directory.set(is_gone.then(sentence));
-        !is_gone
-    }
-
-    fn check_markers(&self) {
-        let mend = |life: &Lifecycle| markers::mend(&self.machine.data, life.record().history()?);
-        if let Some((name, outcome)) = self.life.look(|life, _| mend(life)) {
-            Damage::Identity.found(&format!("the file {name} cannot be read"));
-            if outcome.is_ok() {
-                Damage::Identity.repaired();
-            }
+    async fn has_directory(&self) -> bool {
+        if let Some(is_in_place) = self.life.has_directory().await {
+            let path = self.machine.data.display();
+            let sentence = || format!("the data directory {path} is gone");
+            Damage::Directory.set((!is_in_place).then(sentence));
         }
+        !Damage::Directory.is_open()
     }
 
     async fn check_log(&self, interval: Duration) -> Option<()> {
@@ -142,15 +130,12 @@ impl Scrubber {
     /// no room for it, or if the disk fails to store it.
     async fn await_repair(&self) -> Option<()> {
         let hub = &self.machine.hub;
-        self.has_directory().then_some(())?;
-        let restore_folders = |data: &Path| {
-            let mut names = ["log", "snapshots"].into_iter();
-            names.try_for_each(|name| create_directory(&data.join(name)))
-        };
+        self.has_directory().await.then_some(())?;
+        let restore_folders = |data: &Path| create_folders(data, &["log", "snapshots"]);
         self.in_background(restore_folders).await?.ok()?;
 
         let (applied, before) = hub.with_view(|view| (view.applied(), snapshot_health(view)));
-        self.report();
+        self.report().await;
         let is_done = || {
             hub.with_view(|view| {
                 snapshot_health(view).saved > before.saved
@@ -161,21 +146,13 @@ impl Scrubber {
         is_done().then_some(())
     }
 
-    /// A task of the runtime would keep a stopped server from exiting.
     async fn in_background<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Path) -> T + Send + 'static,
     ) -> Option<T> {
-        let ((sender, result), data) = (oneshot::channel(), self.machine.data.clone());
-        let run = move || {
-            os::lower_priority();
-            drop(sender.send(work(&data)));
-        };
-        thread::Builder::new()
-            .name("scrub".into())
-            .spawn(run)
-            .ok()?;
-        result.await.ok()
+        let data = self.machine.data.clone();
+        let done = background::run_at_low_priority("scrub", move || work(&data));
+        done.await.ok()
     }
 }
 

@@ -43,6 +43,8 @@ impl Feed {
         let (jobs, mut queue) = unbounded_channel::<Job>();
         spawn_local(async move {
             while let Some(job) = queue.recv().await {
+                // The mirror must not act on a stage that is not durable.
+                peers.life().stored().await;
                 job(&peers);
             }
         });
@@ -68,10 +70,8 @@ impl Feed {
 
     /// Tells the lifecycle, and returns the next task.
     pub(super) fn observe(&self, observation: Observation) -> io::Result<Task> {
-        self.ask(|peers| {
-            peers.life().tell(Input::ZooKeeper(observation));
-            task_of(peers)
-        })
+        self.ask(|peers| peers.life().tell(Input::ZooKeeper(observation)))?;
+        self.ask(task_of)
     }
 
     pub(super) fn state(&self) -> io::Result<(Index, Machine)> {

@@ -97,6 +97,7 @@ impl Follower {
                 peers.life().tell(Input::Wish(Wish::Ordered));
             }
             tokio::time::sleep(POLL).await;
+            peers.life().stored().await;
         }
         if peers.life().take_over().is_none() {
             tracing::warn!(

@@ -34,6 +34,7 @@ pub(crate) use self::quorum::QuorumConnector;
 pub use self::subject::subject_of;
 use self::verifier::MemberVerifier;
 use super::stream::{Binding, Encrypted, Proof, Protocol};
+use crate::os::background;
 use crate::security::Security;
 use crate::telemetry::certificate_expiry::{self, Validity};
 
@@ -42,9 +43,9 @@ const BINDING: &[u8] = b"EXPORTER-otterkeeper-members";
 
 /// The certificates of this server, and what follows from them for connections.
 pub(crate) struct Tls {
-    files: Each<Source>,
+    files: Arc<Each<Source>>,
     /// What the files held when they were read last.
-    contents: RefCell<Each<Content>>,
+    contents: RefCell<Arc<Each<Content>>>,
     present: RefCell<Rc<Present>>,
     verifies_member_hosts: bool,
     skips_incoming_hosts: bool,
@@ -77,8 +78,8 @@ impl Tls {
         let present = Present::new(&contents.decode()?)?;
         present.announce();
         Ok(Some(Self {
-            files,
-            contents: RefCell::new(contents),
+            files: Arc::new(files),
+            contents: RefCell::new(Arc::new(contents)),
             present: RefCell::new(Rc::new(present)),
             verifies_member_hosts: security.verifies_member_hosts,
             skips_incoming_hosts: security.skips_incoming_hosts,
@@ -114,21 +115,27 @@ impl Tls {
     ///
     /// # Errors
     /// If the files cannot be used. What they held before stays in use.
-    pub(crate) fn reload(&self) -> io::Result<bool> {
-        let outcome = self.replace_if_changed();
+    pub(crate) async fn reload(&self) -> io::Result<bool> {
+        let outcome = self.replace_if_changed().await;
         certificate_expiry::remind();
         outcome
     }
 
-    fn replace_if_changed(&self) -> io::Result<bool> {
-        let contents = self.files.read()?;
-        if *self.contents.borrow() == contents {
+    async fn replace_if_changed(&self) -> io::Result<bool> {
+        let (files, before) = (Arc::clone(&self.files), Arc::clone(&self.contents.borrow()));
+        let read = move || -> io::Result<_> {
+            let contents = files.read()?;
+            if contents == *before {
+                return Ok(None);
+            }
+            Ok(Some((Present::new(&contents.decode()?)?, contents)))
+        };
+        let Some((present, contents)) = background::run("certificates", read).await?? else {
             return Ok(false);
-        }
-        let present = Present::new(&contents.decode()?)?;
+        };
         present.announce();
         self.present.replace(Rc::new(present));
-        self.contents.replace(contents);
+        self.contents.replace(Arc::new(contents));
         Ok(true)
     }
 

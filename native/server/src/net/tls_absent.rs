@@ -30,7 +30,7 @@ impl Tls {
         match *self {}
     }
 
-    pub(crate) fn reload(&self) -> io::Result<bool> {
+    pub(crate) async fn reload(&self) -> io::Result<bool> {
         match *self {}
     }
 

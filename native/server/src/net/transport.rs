@@ -214,8 +214,8 @@ impl Gate {
         loop {
             // A time that has passed is no error here.
             let _ = timeout(RELOAD_EVERY, asked()).await;
-            let outcome = self.tls.as_deref().map_or(Ok(false), Tls::reload);
-            match outcome {
+            let Some(tls) = &self.tls else { continue };
+            match tls.reload().await {
                 Ok(false) => {}
                 Ok(true) => {
                     tracing::info!("the certificates have changed, and new connections use them")

@@ -134,9 +134,6 @@ impl Peers {
         if configured != said.clients && said.has_new_clients {
             return;
         }
-        match self.life().remember_clients(&said.clients) {
-            Ok(is_new) => said.has_new_clients &= !is_new,
-            Err(error) => tracing::warn!("cannot store the member's identity: {error}"),
-        }
+        said.has_new_clients &= !self.life().remember_clients(&said.clients);
     }
 }

@@ -12,7 +12,14 @@ use crate::storage::identity::RandomId;
 
 impl Peers {
     /// `via` is the address at which `to` was dialled for a greeting, or empty.
-    pub(super) fn hello(&self, to: NodeId, via: &str, lane: LaneKind, proof: SecretProof) -> Hello {
+    pub(super) async fn hello(
+        &self,
+        to: NodeId,
+        via: &str,
+        lane: LaneKind,
+        proof: SecretProof,
+    ) -> Hello {
+        self.life().stored().await;
         let mut greeting = self.life().look(|life, node| life.greeting(to, via, node));
         greeting.process.clone_from(&self.0.process.borrow());
         Hello {
@@ -26,11 +33,23 @@ impl Peers {
         }
     }
 
-    /// Decides whether the peer that sent `hello` may connect.
-    pub(super) fn check(&self, hello: &Hello) -> Result<(), Refusal> {
-        let connected = self.peer(hello.from).and_then(|peer| peer.connected());
-        self.life()
-            .update(|life, now, node| life.admit(now, hello, connected.as_ref(), node))
+    /// Decides whether the peer that sent `hello` may connect, and waits until what the lifecycle
+    /// has learnt from it is durable.
+    pub(super) async fn check(&self, hello: &Hello) -> Result<(), Refusal> {
+        loop {
+            self.life().stored().await;
+            let connected = self.peer(hello.from).and_then(|peer| peer.connected());
+            let verdict = self
+                .life()
+                .update(|life, now, node| life.admit(now, hello, connected.as_ref(), node));
+            if !self.life().is_storing() {
+                return verdict;
+            }
+            self.life().stored().await;
+            verdict?;
+            // The peer may have been removed meanwhile, so it is checked again.
+            self.started().await;
+        }
     }
 
     /// Sets the address at which this process listens. Peers name it when another process claims to

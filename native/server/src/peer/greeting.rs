@@ -46,6 +46,8 @@ impl Peers {
 
     /// Exchanges handshakes with the server at `address`, which must be member `id`.
     pub(crate) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
+        // Outside the time limit, or a slow disk here would look like a silent peer.
+        self.life().stored().await;
         Ok(self.exchange_hellos(id, address).await?.greeting)
     }
 
@@ -53,12 +55,14 @@ impl Peers {
         self.resolve(id, address).await.map_err(NoReply::Silent)?;
         let exchange = async {
             let (mut socket, channel) = self.connect(id, address).await.map_err(NoReply::Silent)?;
-            let hello = self.hello(
-                id,
-                address,
-                LaneKind::Control,
-                self.prove(&channel, End::Dials),
-            );
+            let hello = self
+                .hello(
+                    id,
+                    address,
+                    LaneKind::Control,
+                    self.prove(&channel, End::Dials),
+                )
+                .await;
             // If this fails, so does the next line.
             send_handshake(&mut socket.writer, &Handshake::Meet(hello)).await;
             let hello = match self.receive_handshake(&mut socket).await {

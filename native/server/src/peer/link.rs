@@ -94,11 +94,12 @@ impl Peers {
         let hello = match handshake {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
-                self.life().tell(Input::Greeted(hello.greeting.clone()));
-                if self.life().is_stopping() {
+                let greeted = Input::Greeted(hello.greeting.clone());
+                let told = timeout(HANDSHAKE_LIMIT, self.life().tell_and_wait(greeted)).await;
+                if told.is_err() || self.life().is_stopping() {
                     return;
                 }
-                let answer = self.hello(hello.from, "", hello.lane, proof);
+                let answer = self.hello(hello.from, "", hello.lane, proof).await;
                 // A server that misses the reply asks again.
                 let _ = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
                 return;
@@ -107,10 +108,14 @@ impl Peers {
         };
         self.started().await;
         let (from, lane) = (hello.from, hello.lane);
-        match self.check(&hello) {
+        // The peer waits no longer either.
+        let Ok(verdict) = timeout(HANDSHAKE_LIMIT, self.check(&hello)).await else {
+            return;
+        };
+        match verdict {
             Ok(()) => {
                 on_admission();
-                let answer = self.hello(from, "", lane, proof);
+                let answer = self.hello(from, "", lane, proof).await;
                 let we_were_empty = answer.cluster.is_none();
                 let sent = send_handshake(&mut socket.writer, &Handshake::Hello(answer)).await;
                 // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
@@ -170,6 +175,7 @@ impl Peers {
     async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
         let (mut pause, mut failures) = (BACK_OFF.0, 0);
         while !peer.gone.get() {
+            self.life().stored().await;
             self.started().await;
             let address = self.next_address(to, &peer, failures);
             if self
@@ -251,19 +257,20 @@ impl Peers {
     ) -> Option<(Hello, Socket<Stream>)> {
         let (mut socket, channel) = self.connect(to, address).await.ok()?;
         let proof = self.prove(&channel, End::Dials);
-        let hello = Handshake::Hello(self.hello(to, "", lane, proof));
+        let hello = Handshake::Hello(self.hello(to, "", lane, proof).await);
         send_handshake(&mut socket.writer, &hello).await?;
         match self.receive_handshake(&mut socket).await? {
-            Handshake::Hello(hello) => match self
-                .recognise(&hello, &channel, End::Answers)
-                .and_then(|()| self.check(&hello))
-            {
-                Ok(()) => Some((hello, socket)),
-                Err(Refusal { sentence, .. }) => {
+            Handshake::Hello(hello) => {
+                let verdict = match self.recognise(&hello, &channel, End::Answers) {
+                    Ok(()) => self.check(&hello).await,
+                    refused => refused,
+                };
+                if let Err(Refusal { sentence, .. }) = verdict {
                     self.warn_of_refusal(to, &sentence);
-                    None
+                    return None;
                 }
-            },
+                Some((hello, socket))
+            }
             // A refusal proves nothing about its sender, so none stops this member.
             Handshake::Refused { sentence, .. } => {
                 match self.life().is_joining() {
@@ -326,7 +333,7 @@ impl Peers {
 
     /// Waits shortly for the node of a member that belongs to a cluster. The node starts soon after the
     /// process, and its log decides which peers are accepted.
-    async fn started(&self) {
+    pub(super) async fn started(&self) {
         let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;
         let is_waiting = || self.life().cluster().is_some() && self.life().node().is_none();
         while is_waiting() && tokio::time::Instant::now() < until {
@@ -336,6 +343,10 @@ impl Peers {
 
     /// Carries messages both ways until the connection breaks or another one replaces it.
     async fn carry<S: AsyncRead + AsyncWrite + Unpin>(&self, hello: &Hello, socket: Socket<S>) {
+        if self.life().is_storing() {
+            // The node must learn the peer's promise before its first message. The peer redials.
+            return;
+        }
         let from = hello.from;
         // The peer may have been added by a configuration that this member's log does not hold yet.
         let peer = self.peer(from).unwrap_or_else(|| {

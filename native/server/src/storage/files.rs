@@ -137,6 +137,20 @@ pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
     fs::File::open(above)?.sync_all()
 }
 
+/// Creates the missing ones of these folders in a directory, and syncs it once for all of them.
+pub(crate) fn create_folders(path: &Path, names: &[&str]) -> io::Result<()> {
+    let folders = names.iter().map(|name| path.join(name));
+    let missing: Vec<_> = folders.filter(|folder| !folder.is_dir()).collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    create_directory(path)?;
+    for folder in missing {
+        fs::DirBuilder::new().mode(0o700).create(folder)?;
+    }
+    fs::File::open(path)?.sync_all()
+}
+
 /// Creates an empty file that only its owner may read, or truncates an existing one.
 pub(crate) fn create_file(path: &Path) -> io::Result<fs::File> {
     let mut options = fs::File::options();

@@ -185,7 +185,9 @@ impl DataDir {
     pub(crate) fn start(&self, settings: Settings, intent: Intent) -> io::Result<Started> {
         let (path, node) = (self.path(), settings.id);
         // The last server may have ended between renaming the file and syncing the directory.
-        fs::File::open(path)?.sync_all()?;
+        if path.join("identity").try_exists()? {
+            fs::File::open(path)?.sync_all()?;
+        }
         // A directory without a cluster may be filled for any member.
         let owner = Identity::read(path)
             .ok()

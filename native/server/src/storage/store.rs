@@ -9,7 +9,7 @@ use bytes::Bytes;
 use otterkeeper_node::node::{Boot, BootError, SnapshotImage};
 
 use super::files::untouched::Untouched;
-use super::files::{Dir, Files, Patience};
+use super::files::{Dir, Files, Patience, create_folders};
 use super::identity::Identity;
 use super::snapshots::{self, Snapshots};
 use super::wal::{IfAbsent, SEGMENT_BYTES, Wal};
@@ -51,6 +51,7 @@ pub fn load<T>(
 impl Store {
     /// Opens the directory. Once the server runs, `patience` says whether it waits for room on the disk.
     pub fn open(data: &Path, identity: &Identity, patience: &Patience) -> anyhow::Result<Self> {
+        create_folders(data, &["log", "snapshots"])?;
         let open = |name| Dir::new(&data.join(name)).map(|dir| dir.with_patience(patience));
         Self::of_files(open("log")?, open("snapshots")?, identity)
     }

@@ -16,7 +16,8 @@ use super::monitoring::OwnPort;
 use super::refusal::Refusal;
 use super::site::{Site, SiteHandle, may_read, stopping};
 use crate::api::elsewhere;
-use crate::api::zookeeper::{Listing, Monitor};
+use crate::api::zookeeper::four_letter_words::Facts;
+use crate::api::zookeeper::{Monitor, directory_bytes};
 use crate::security::Part;
 use crate::security::access_table::{Access, WORDS};
 
@@ -82,7 +83,10 @@ pub(super) async fn run(
             return Answer::Ready(StatusCode::FORBIDDEN, json!({ "error": why }));
         }
         if let Some(listing) = monitor.listing(word) {
-            return Answer::Long(Box::new(listing));
+            return Answer::Long(Box::new(move || fields::of_word(word, &listing.complete())));
+        }
+        if let Some(answer) = answer_from_disk(name, word, site, monitor) {
+            return answer;
         }
         // Liveness probes rely on the 200 of a server that has no leader.
         let answer = answer(name, word, site, monitor);
@@ -91,8 +95,7 @@ pub(super) async fn run(
     });
     match answer.await? {
         Answer::Ready(code, answer) => Ok(respond(name, code, answer)),
-        Answer::Long(listing) => {
-            let answer = move || fields::of_word(word, &listing.complete());
+        Answer::Long(answer) => {
             let response = elsewhere(move || respond(name, StatusCode::OK, answer()));
             response.await.ok_or_else(stopping)
         }
@@ -101,13 +104,42 @@ pub(super) async fn run(
 
 enum Answer {
     Ready(StatusCode, Value),
-    Long(Box<Listing>),
+    /// Work for another thread.
+    Long(Box<dyn FnOnce() -> Value + Send>),
 }
 
 fn respond(name: &str, code: StatusCode, mut answer: Value) -> Response {
     answer["command"] = name.into();
     answer["error"] = answer["error"].take();
     (code, Json(answer)).into_response()
+}
+
+/// The answer to a command that examines files; `None` for other commands, and without a leader.
+fn answer_from_disk(name: &str, word: &str, site: &Site, monitor: &Monitor) -> Option<Answer> {
+    let measure = |mut facts: Facts| {
+        facts.directory_bytes = directory_bytes(&facts.conf.data);
+        facts
+    };
+    let facts = || monitor.facts(word);
+    Some(Answer::Long(match name {
+        "dirs" => {
+            let facts = facts()?;
+            Box::new(move || fields::of_word("dirs", &measure(facts)))
+        }
+        "initial_configuration" => {
+            let facts = facts()?;
+            Box::new(move || fields::initial_configuration(measure(facts)))
+        }
+        "last_snapshot" => {
+            let data = facts()?.conf.data;
+            let last = site
+                .hub
+                .get()?
+                .with_view(|view| Some(view.snapshot()?.last));
+            Box::new(move || ensemble::last_snapshot(last, data.as_ref()))
+        }
+        _ => return None,
+    }))
 }
 
 /// The fields of a command; `None` if it needs a server that is serving.
@@ -124,10 +156,6 @@ fn answer(name: &str, word: &str, site: &Site, monitor: &Monitor) -> Option<Valu
         "leader" => hub.with_view(ensemble::leader),
         "observers" => hub.with_view(ensemble::observers),
         "voting_view" => hub.with_view(ensemble::voting_view),
-        "last_snapshot" => {
-            hub.with_view(|view| ensemble::last_snapshot(view, facts.conf.data.as_ref()))
-        }
-        "initial_configuration" => fields::initial_configuration(facts),
         "monitor" => fields::monitor(monitor),
         "server_stats" | "stats" => fields::stats(word, &facts, hub.proposal_bytes()),
         _ => fields::of_word(word, &facts),

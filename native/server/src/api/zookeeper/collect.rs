@@ -38,7 +38,8 @@ impl Server {
         (facts, more)
     }
 
-    /// Collects the facts for a word. Lists of paths are left to [`Server::listing`].
+    /// Collects the facts for a word. Lists of paths are left to [`Server::listing`], and the sizes
+    /// of files to [`directory_bytes`].
     pub(super) fn facts(&self, word: &str) -> (Facts, MoreFacts) {
         let (mut facts, mut more) = self.hub.with_view(|view| {
             let leads = view.role() == Role::Leader;
@@ -87,9 +88,6 @@ impl Server {
         facts.conf = self.conf.clone();
         facts.conf.connections =
             (self.hub.limits().connections_per_address).min(self.conf.connections);
-        if matches!(word, "conf" | "dirs") {
-            facts.directory_bytes = directory_bytes(&self.conf.data);
-        }
         if word == "mntr" {
             more.files = (open_files::count(), open_files::limit());
             let changes = self.hub.role_changes();
@@ -153,7 +151,8 @@ pub(crate) fn host_name() -> String {
 }
 
 /// Bytes of the snapshots, and of all other files in the data directory. Unreadable files count 0.
-fn directory_bytes(data: &str) -> (u64, u64) {
+/// It waits for the disk, so it is not for the node's thread.
+pub(crate) fn directory_bytes(data: &str) -> (u64, u64) {
     let list = |path: &Path| std::fs::read_dir(path).into_iter().flatten().flatten();
     // The log and the snapshots are in directories of their own.
     let top = list(Path::new(data));

@@ -125,24 +125,23 @@ pub(super) fn open<F: Files>(
     let torn = segments.cut_tail(&survivors);
     segments.write_again(&replay, torn)?;
 
+    if files.list()?.iter().any(|name| name == FILLING) {
+        files.remove(FILLING)?;
+    }
     let mut usable = segments.last.into_iter().chain(segments.unused);
-    let current = match usable.next() {
-        Some(segment) => segment.file,
+    let (current, next) = (usable.next(), usable.next().map(|segment| segment.file));
+    for segment in usable {
+        files.remove(&segment_name(segment.generation))?;
+    }
+    // Both cases sync the names: the last server may have ended between a change and its sync.
+    let current = match current {
+        Some(segment) => files.sync_names().map(|()| segment.file)?,
         None => {
             let (files, generation) = (files.clone(), segments.end.generation);
             let preparation = Preparation::new(files, generation, segment_bytes, VecDeque::new());
             preparation.finish()?.file
         }
     };
-    let next = usable.next().map(|segment| segment.file);
-    for segment in usable {
-        files.remove(&segment_name(segment.generation))?;
-    }
-    if files.list()?.iter().any(|name| name == FILLING) {
-        files.remove(FILLING)?;
-    }
-    // The last server may have ended between a change of a name and its sync.
-    files.sync_names()?;
     Ok(Opened {
         closed: segments.closed,
         current,

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
+use otterkeeper_node::base::id::LogId;
 use otterkeeper_node::members::{self as configuration, Member};
 use otterkeeper_node::node::{PeerState, View};
 use otterkeeper_node::raft::note::Role;
@@ -96,8 +97,7 @@ pub(super) fn observers(view: View<'_>) -> Value {
 }
 
 /// As in ZooKeeper, both values are -1 without a snapshot, and the time is that of the file, in seconds.
-pub(super) fn last_snapshot(view: View<'_>, data: &Path) -> Value {
-    let last = view.snapshot().map(|snapshot| snapshot.last);
+pub(super) fn last_snapshot(last: Option<LogId>, data: &Path) -> Value {
     let written = last.and_then(|last| {
         let file = data
             .join("snapshots")

@@ -22,7 +22,7 @@ pub(in crate::api::http) async fn request(
         } else {
             Wish::Requested
         };
-        site.peers.life().tell(Input::Wish(wish));
+        site.peers.life().tell_and_wait(Input::Wish(wish)).await;
         let mut report = reply(site.peers.life().take_over())?;
         let memory = hub.with_view(|view| memory::usage(site.peers.budget(), view));
         report.caveats.extend(budget::mirror_excess(&memory));
@@ -36,8 +36,9 @@ pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async |site, hub| {
-        site.peers.life().tell(Input::Wish(Wish::Withdrawn));
-let report = site.peers.life().take_over();
+        let wish = Input::Wish(Wish::Withdrawn);
+        site.peers.life().tell_and_wait(wish).await;
+        let report = site.peers.life().take_over();
         // A provisional cluster has never taken over.
         let outage = hub.with_view(|view| view.outage());
         let outage = outage.filter(|_| site.peers.life().waits_for().is_none());
