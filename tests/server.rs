@@ -6,6 +6,7 @@ mod applications;
 mod causes;
 pub(crate) mod copies;
 mod dropped_requests;
+mod event_loop;
 mod faulty_host;
 mod flight;
 pub(crate) mod gathered;

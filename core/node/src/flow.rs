@@ -39,6 +39,10 @@ pub const MAX_MESSAGE_BYTES: usize = 2 * MAX_REQUEST_BYTES as usize;
 /// The default of the setting `unsent-bytes`.
 pub const UNSENT_BYTES: usize = 64 << 20;
 
+/// How many connections a step wakes at once. Further ones take [`Turns`] in portions of this size,
+/// so that heartbeats go out between them. Each costs about 10 µs.
+pub const WAKE_PORTION: usize = 512;
+
 /// The limits around a node in bytes, all derived from its settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {

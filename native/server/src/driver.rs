@@ -32,6 +32,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
+use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::internal::disconnected;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note, SnapshotStage};
@@ -145,8 +146,9 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         let mut alarm = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
         let disk = Arc::clone(&self.handle.0.disk);
         let mut polled = Instant::now();
+        let mut last_step = self.clock.now();
         loop {
-            let wait = self.wait();
+            let (step_due, wait) = self.next_step(last_step);
             if wait != Duration::ZERO {
                 // An alarm that rings too early does no harm, and most are put off before they ring. So it is set anew
                 // only when it would ring too late.
@@ -179,6 +181,8 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             }
             self.handle.0.clock.set(self.clock);
             let now = self.clock.now();
+            self.time_step(step_due, now);
+            last_step = now;
             self.handle.0.flight.receive(now, &self.inputs);
             self.handle
                 .0
@@ -199,11 +203,11 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
     }
 
-    /// How long the next step can wait.
-    fn wait(&self) -> Duration {
+    /// When the step after that at `last` is due, and how long it can wait.
+    fn next_step(&self, last: Time) -> (Time, Duration) {
         let queues = self.handle.0.queues.borrow();
         if !queues.peers.is_empty() || !queues.clients.is_empty() {
-            return Duration::ZERO;
+            return (last, Duration::ZERO);
         }
         let now = self.clock.now();
         let mut deadline = self.handle.0.node.borrow().deadline();
@@ -211,7 +215,14 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         if !queues.touched.is_empty() {
             deadline = deadline.min(now + TOUCH_EVERY);
         }
-        Duration::from_micros(deadline.since(now).0)
+        let wait = Duration::from_micros(deadline.since(now).0);
+        (deadline.max(last), wait)
+    }
+
+    fn time_step(&self, due: Time, now: Time) {
+        let timeout = || self.handle.with_view(|view| view.settings().election_min);
+        let delays = &self.handle.0.step_delays;
+        delays.record(due, now, || Span(timeout().0 / 2));
     }
 
     /// Collects the inputs of the next step: the disk's first, then the peers', then the clients'.

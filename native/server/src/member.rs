@@ -194,6 +194,7 @@ async fn serve(
     let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
     monitor.set_extensions(server.clickhouse_extensions);
+    monitor.set_listen_backlog(server.zk_listen_backlog);
     spawn_local(async move {
         // On the same machine, ZooKeeper has the client ports until the take-over.
         if let Some(follower) = follower {

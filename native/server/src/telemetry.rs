@@ -12,4 +12,5 @@ pub(crate) mod incidents;
 pub(crate) mod log_limit;
 pub(crate) mod logging;
 pub(crate) mod members;
+pub(crate) mod step_delay;
 pub(crate) mod zookeeper_metrics;

@@ -1,10 +1,10 @@
 //! The node's thread never waits for a disk, and nothing gets ahead of the stored identity.
 
 use std::fs;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 
-use otterkeeper_tests::process::{Cluster, Signal, http, metric, otterkeeper, signal, wait_until};
+use otterkeeper_tests::process::{
+    Cluster, Signal, http, metric, otterkeeper, signal, wait_until, word,
+};
 
 use crate::server::lifecycle::{add, get, run, wait_for_state};
 use crate::storage::scrub::{flip, wait_for_finding};
@@ -25,13 +25,6 @@ fn set_disk(cluster: &Cluster, number: usize, state: &str) {
 fn assert_no_blocking_calls(cluster: &Cluster, processes: usize) {
     let calls = fs::read_to_string(cluster.folder().join("calls")).unwrap();
     assert_eq!(calls, "epoll_wait\n".repeat(processes));
-}
-
-fn word(address: &str, word: &str) -> String {
-    let (mut stream, mut reply) = (TcpStream::connect(address).unwrap(), String::new());
-    stream.write_all(word.as_bytes()).unwrap();
-    stream.read_to_string(&mut reply).unwrap();
-    reply
 }
 
 #[test]

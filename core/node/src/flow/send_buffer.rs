@@ -15,7 +15,9 @@ pub struct SendBuffer {
     /// Whether the socket took nothing at the last attempt.
     is_blocked: bool,
     /// Whether it has done so since the buffer was last empty.
-    is_backlog: bool,
+    was_blocked: bool,
+    /// Whether the connection has had to wait for its turn since then.
+    is_postponed: bool,
 }
 
 impl SendBuffer {
@@ -29,7 +31,19 @@ impl SendBuffer {
     /// long ago.
     #[must_use]
     pub const fn is_backlog(&self) -> bool {
-        self.is_backlog
+        self.was_blocked || self.is_postponed
+    }
+
+    /// Whether these bytes have waited for the client. Otherwise, room in the socket does not show
+    /// that it is alive.
+    #[must_use]
+    pub const fn was_blocked(&self) -> bool {
+        self.was_blocked
+    }
+
+    /// These bytes wait while the server writes to other connections.
+    pub const fn postpone(&mut self) {
+        self.is_postponed = true;
     }
 
     /// The socket has taken some bytes. Returns whether that shows a live client: only one that reads makes room in a
@@ -41,7 +55,7 @@ impl SendBuffer {
 
     /// The socket is full. What it has taken is freed, because the client may never catch up completely.
     pub fn block(&mut self, limits: &Limits) {
-        (self.is_blocked, self.is_backlog) = (true, true);
+        (self.is_blocked, self.was_blocked) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
         if is_worth_it && !limits.has(Flaw::SentBytesKept) {
             // The account counts only what is unsent, so the rest must really be freed. A very long
@@ -59,13 +73,24 @@ impl SendBuffer {
     /// Empties the buffer, and keeps its memory.
     pub fn clear(&mut self) {
         self.bytes.clear();
-        (self.taken, self.is_backlog) = (0, false);
+        (self.taken, self.was_blocked, self.is_postponed) = (0, false, false);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn postponed_output_is_a_backlog_that_shows_no_live_client() {
+        let mut buffer = SendBuffer::default();
+        buffer.bytes.push(1);
+        buffer.postpone();
+        assert!(buffer.is_backlog() && !buffer.was_blocked());
+        assert!(!buffer.took(1, &Limits::default()));
+        buffer.clear();
+        assert!(!buffer.is_backlog());
+    }
 
     #[test]
     fn a_reader_that_stays_behind_needs_no_more_than_twice_its_backlog() {

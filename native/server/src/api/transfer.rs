@@ -59,7 +59,11 @@ impl Sender<'_> {
     ) -> Result<bool, Broken> {
         self.account.check()?;
         let may_write = match self.conn {
-            Some(conn) if buffer.is_backlog() => self.hub.may_send_backlog(conn, self.socket),
+            Some(conn) if buffer.is_backlog() => {
+                let has_made_room =
+                    || buffer.was_blocked() && self.socket.is_none_or(Socket::has_room);
+                self.hub.may_send_backlog(conn, has_made_room)
+            }
             _ => true,
         };
         let before = buffer.unsent().len();

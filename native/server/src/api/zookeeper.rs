@@ -56,6 +56,8 @@ struct Server {
     request_bytes: usize,
     /// Whether clients may use ClickHouse Keeper's extensions.
     has_extensions: Cell<bool>,
+    /// The setting `zk-listen-backlog`, which `conf` lists too.
+    listen_backlog: Cell<Option<i32>>,
     started: Instant,
     scratch: conn::Scratch,
     /// An empty out-buffer for long replies, or that of the connection which has borrowed it.
@@ -104,6 +106,16 @@ impl Monitor {
         }
     }
 
+    pub(crate) fn set_listen_backlog(&self, backlog: Option<i32>) {
+        if let Some(server) = self.0.get() {
+            server.listen_backlog.set(backlog);
+        }
+    }
+
+    pub(crate) fn listen_backlog(&self) -> Option<i32> {
+        self.0.get()?.listen_backlog.get()
+    }
+
     /// Whether the settings allow this word to all.
     pub(crate) fn allows(&self, word: &str) -> bool {
         self.0.get().is_some_and(|server| server.words.has(word))
@@ -148,6 +160,7 @@ impl Monitor {
             users,
             request_bytes: request_bytes as usize,
             has_extensions: Cell::new(false),
+            listen_backlog: Cell::new(None),
             started: Instant::now(),
             scratch: RefCell::new(BytesMut::new()),
             lent: RefCell::default(),

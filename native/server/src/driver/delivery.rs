@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::flow::WAKE_PORTION;
 use otterkeeper_node::node::{Node, NodeOutput};
 use otterkeeper_node::request::{Error, Reply};
 
@@ -44,9 +45,7 @@ impl Delivery<'_> {
             }
             _ => {}
         }
-        if !core::mem::replace(&mut client.unflushed, true) {
-            self.unflushed.push(conn);
-        }
+        begin_output(conn, client, self.shared, self.unflushed);
         if !deliver(output, client, self.shared, &self.now) {
             self.clients.remove(&conn);
         }
@@ -81,11 +80,12 @@ impl Delivery<'_> {
         }
         if client.behind.is_empty()
             && let Some(listing) = deferred.listing().filter(config_znode::spares)
-            && client.sink.listing(tag, &listing)
         {
-            answered(client, &self.now);
-            client.sink.flush();
-            return Ok(());
+            begin_output(conn, client, self.shared, self.unflushed);
+            if client.sink.listing(tag, &listing) {
+                answered(client, &self.now);
+                return Ok(());
+            }
         }
         let (reply, cause) = deferred.reply_with_cause();
         let output = NodeOutput::Reply {
@@ -123,12 +123,23 @@ impl Delivery<'_> {
     }
 
     pub(super) fn flush(self) {
-        for conn in self.unflushed.drain(..) {
+        for (position, conn) in self.unflushed.drain(..).enumerate() {
             if let Some(client) = self.clients.get_mut(&conn) {
                 client.unflushed = false;
+                if position >= WAKE_PORTION {
+                    client.sink.postpone();
+                }
                 client.sink.flush();
             }
         }
+    }
+}
+
+/// Call this before a connection's sink is given something.
+fn begin_output(conn: ConnId, client: &mut Client, shared: &Shared, unflushed: &mut Vec<ConnId>) {
+    if !core::mem::replace(&mut client.unflushed, true) {
+        shared.pace_wake(unflushed.len(), client);
+        unflushed.push(conn);
     }
 }
 

@@ -11,7 +11,6 @@ use otterkeeper_node::request::Request;
 
 use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};
-use crate::net::socket::Socket;
 use crate::net::throttle::Turns;
 
 /// More bytes than a command usually has beside the request of a client.
@@ -98,22 +97,29 @@ impl NodeHandle {
 
     /// Whether output that has had to wait may be written now. Otherwise the sink's `resume` is called once the session's
     /// lease is renewed. A client that has made room in its socket meanwhile counts as alive.
-    pub(crate) fn may_send_backlog(&self, conn: ConnId, socket: Option<Socket>) -> bool {
+    pub(crate) fn may_send_backlog(
+        &self,
+        conn: ConnId,
+        has_made_room: impl FnOnce() -> bool,
+    ) -> bool {
         let lease = self.with_view(|view| view.session_lease(conn));
         let Some(ended) = lease.filter(|until| *until <= self.now()) else {
             return true;
         };
         self.0.queues.borrow_mut().unleased.insert(conn, ended);
-        if socket.is_none_or(Socket::has_room) {
+        if has_made_room() {
             self.touch(conn);
         }
         false
     }
 
     pub(super) fn resume_backlogs(&self) {
+        let mut woken = 0;
         self.0.queues.borrow_mut().unleased.retain(|conn, ended| {
             let waits = self.with_view(|view| view.session_lease(*conn)) == Some(*ended);
             if !waits && let Some(client) = self.0.clients.borrow_mut().get_mut(conn) {
+                self.0.pace_wake(woken, client);
+                woken += 1;
                 client.sink.resume();
             }
             waits

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::flow::{
-    AccountId, Accounts, Limits, LongRequests, Pipelines, Turn, WriteLine,
+    AccountId, Accounts, Limits, LongRequests, Pipelines, Turn, WAKE_PORTION, WriteLine,
 };
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
@@ -34,6 +34,7 @@ use crate::os::clock::Clock;
 use crate::telemetry::audit::Audited;
 use crate::telemetry::durations::Operation;
 use crate::telemetry::flight_recorder::FlightRecorder;
+use crate::telemetry::step_delay::StepDelays;
 
 /// There are `NodeConfig::connections` client connections already.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -97,6 +98,8 @@ pub(super) struct Shared {
     pub(super) long_requests: RefCell<LongRequests>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
+    /// The turns of connections that a step had too many of to wake at once.
+    wakes: Rc<Turns>,
     pub(super) ledger: RefCell<Ledger>,
     pub(super) pipelines: Rc<Pipelines>,
     pub(super) changes: RefCell<RoleChanges>,
@@ -105,6 +108,7 @@ pub(super) struct Shared {
     /// Whether this server stops.
     pub(super) is_leaving: Cell<bool>,
     pub(super) flight: FlightRecorder,
+    pub(super) step_delays: StepDelays,
 }
 
 /// Inputs for the next steps.
@@ -188,6 +192,17 @@ impl Client {
 }
 
 impl Shared {
+    /// Call this before a sink wakes its task. If the step has `woken` many already, the task is
+    /// woken in its turn instead.
+    pub(super) fn pace_wake(&self, woken: usize, client: &mut Client) {
+        if woken >= WAKE_PORTION
+            && let Some(waker) = client.sink.take_waker()
+            && self.wakes.take(1, &waker)
+        {
+            waker.wake();
+        }
+    }
+
     /// Takes note of the sizes of entries.
     pub(super) fn measure(&self, entries: &[Entry]) {
         for last in entries.iter().map(Entry::encoded_bytes) {
@@ -246,6 +261,7 @@ impl NodeHandle {
             addresses: Addresses::default(),
             flow: Cell::new(flow),
             turns: Turns::new(flow.step),
+            wakes: Turns::new(WAKE_PORTION),
             ledger: RefCell::new(Ledger::new(&flow)),
             pipelines: Rc::default(),
             changes: RefCell::default(),
@@ -253,12 +269,18 @@ impl NodeHandle {
             long_requests: RefCell::default(),
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
+            step_delays: StepDelays::default(),
         }))
     }
 
     /// The present time on the node's clock.
     pub(crate) fn now(&self) -> Time {
         self.0.clock.get().now()
+    }
+
+    /// The longest time by which a step started late, within the last one to two minutes.
+    pub(crate) fn longest_step_delay(&self) -> Span {
+        self.0.step_delays.longest(self.now())
     }
 
     /// What records the last minutes.

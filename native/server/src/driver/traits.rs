@@ -3,6 +3,7 @@
 
 use core::future::Future;
 use core::pin::Pin;
+use core::task::Waker;
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
@@ -80,6 +81,14 @@ pub trait ClientSink {
     fn resume(&mut self) {}
     /// Marks the end of the replies and events of one step, so that a sink that gathers them can write.
     fn flush(&mut self) {}
+    /// Gives up the waker of a sleeping task. The driver wakes it later, and the sink does not.
+    #[doc(hidden)]
+    fn take_waker(&mut self) -> Option<Waker> {
+        None
+    }
+    /// Marks what has been sent as waiting for its turn, so that the lease is checked again.
+    #[doc(hidden)]
+    fn postpone(&mut self) {}
 }
 
 /// Where the node's writes and snapshot parts go. [`DiskStatus`](super::DiskStatus) reports them as durable.

@@ -36,6 +36,21 @@ pub(super) async fn bind(
         .with_context(|| format!("cannot listen on {flag} {address}"))
 }
 
+/// Like [`bind`], with the backlog that the settings name, if they do.
+pub(super) async fn bind_with_backlog(
+    flag: &str,
+    address: &str,
+    dual_stack: &[&str],
+    backlog: Option<i32>,
+) -> anyhow::Result<TcpListener> {
+    let listener = bind(flag, address, dual_stack).await?;
+    if let Some(backlog) = backlog {
+        let changed = socket2::SockRef::from(&listener).listen(backlog);
+        changed.with_context(|| format!("cannot set the backlog of {flag} {address}"))?;
+    }
+    Ok(listener)
+}
+
 fn both_families(port: u16) -> io::Result<TcpListener> {
     let socket = TcpSocket::new_v6()?;
     socket2::SockRef::from(&socket).set_only_v6(false)?;

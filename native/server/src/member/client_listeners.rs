@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use super::bind::bind;
+use super::bind::bind_with_backlog;
 use crate::api::zookeeper::four_letter_words::Allowed;
 use crate::api::zookeeper::{self, Monitor};
 use crate::net::transport::Gate;
@@ -23,6 +23,7 @@ struct Port {
     flag: &'static str,
     address: String,
     dual_stack: Vec<&'static str>,
+    backlog: Option<i32>,
     gate: Rc<Gate>,
     listener: Option<TcpListener>,
 }
@@ -42,6 +43,7 @@ impl ClientPorts {
                 flag,
                 address: address.clone()?,
                 dual_stack: server.predecessor.dual_stack.clone(),
+                backlog: server.zk_listen_backlog,
                 gate: gate.for_zookeeper(tls),
                 listener: None,
             })
@@ -51,7 +53,7 @@ impl ClientPorts {
 
     pub(super) async fn open(&mut self) -> anyhow::Result<()> {
         for port in &mut self.0 {
-            port.listener = Some(bind(port.flag, &port.address, &port.dual_stack).await?);
+            port.listener = Some(port.bind().await?);
         }
         Ok(())
     }
@@ -90,12 +92,16 @@ impl ClientPorts {
 }
 
 impl Port {
+    async fn bind(&self) -> anyhow::Result<TcpListener> {
+        bind_with_backlog(self.flag, &self.address, &self.dual_stack, self.backlog).await
+    }
+
     async fn serve(mut self, monitor: Monitor) {
         let listener = loop {
             if let Some(listener) = self.listener {
                 break listener;
             }
-            match bind(self.flag, &self.address, &self.dual_stack).await {
+            match self.bind().await {
                 Ok(listener) => self.listener = Some(listener),
                 Err(error) => {
                     tracing::warn!("{error:#}; retrying");

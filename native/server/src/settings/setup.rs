@@ -64,6 +64,8 @@ pub struct Setup {
     pub(crate) is_learner: bool,
     /// HOST:PORT of a second port for ZooKeeper's clients, which takes only TLS.
     pub(crate) zk_tls_listen: Option<String>,
+    /// The listen backlog of the ports for ZooKeeper's clients, if it is not the largest possible.
+    pub(crate) zk_listen_backlog: Option<i32>,
     /// HOST:PORT of a port that serves only `/commands`.
     pub(crate) commands_listen: Option<String>,
     /// HOST:PORT of a port that serves only `/metrics`.
@@ -116,6 +118,7 @@ impl Setup {
             zk_config_entry: None,
             is_learner: false,
             zk_tls_listen: None,
+            zk_listen_backlog: None,
             commands_listen: None,
             metrics_listen: None,
             auto_join: false,

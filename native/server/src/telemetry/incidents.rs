@@ -48,13 +48,15 @@ pub(crate) enum Incident {
     SessionExpired,
     /// A write to the log took longer than a second.
     SlowSync,
+    /// A step started more than half an election timeout late.
+    LateStep,
     /// Something could not be written yet, because the disk is full.
     DiskFull,
 }
 
 impl Incident {
     /// All kinds. Their order is that of the enum.
-    pub(crate) const ALL: [Self; 18] = [
+    pub(crate) const ALL: [Self; 19] = [
         Self::TooManyConnections,
         Self::TooManyFiles,
         Self::NoSession,
@@ -72,6 +74,7 @@ impl Incident {
         Self::Throttled,
         Self::SessionExpired,
         Self::SlowSync,
+        Self::LateStep,
         Self::DiskFull,
     ];
 
@@ -95,6 +98,7 @@ impl Incident {
             | Self::Throttled
             | Self::SessionExpired
             | Self::SlowSync
+            | Self::LateStep
             | Self::DiskFull => {
                 return None;
             }

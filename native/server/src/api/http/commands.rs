@@ -127,8 +127,8 @@ fn answer_from_disk(name: &str, word: &str, site: &Site, monitor: &Monitor) -> O
             Box::new(move || fields::of_word("dirs", &measure(facts)))
         }
         "initial_configuration" => {
-            let facts = facts()?;
-            Box::new(move || fields::initial_configuration(measure(facts)))
+            let (facts, backlog) = (facts()?, monitor.listen_backlog());
+            Box::new(move || fields::initial_configuration(measure(facts), backlog))
         }
         "last_snapshot" => {
             let data = facts()?.conf.data;
@@ -156,6 +156,7 @@ fn answer(name: &str, word: &str, site: &Site, monitor: &Monitor) -> Option<Valu
         "leader" => hub.with_view(ensemble::leader),
         "observers" => hub.with_view(ensemble::observers),
         "voting_view" => hub.with_view(ensemble::voting_view),
+        "configuration" => fields::configuration(&facts, monitor.listen_backlog()),
         "monitor" => fields::monitor(monitor),
         "server_stats" | "stats" => fields::stats(word, &facts, hub.proposal_bytes()),
         _ => fields::of_word(word, &facts),

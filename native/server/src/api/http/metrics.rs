@@ -4,6 +4,7 @@ mod upkeep;
 mod zookeeper;
 
 use core::fmt::{Display, Write};
+use core::time::Duration;
 
 use otterkeeper_node::internal::{disconnected, verdicts};
 use otterkeeper_node::node::View;
@@ -162,6 +163,12 @@ fn process(site: &Site, metrics: &mut Metrics) {
             count(Incident::SlowSync),
         ),
         (
+            "counter",
+            "late_steps_total",
+            "Steps of the event loop that started more than half of --election-min-ms late.",
+            count(Incident::LateStep),
+        ),
+        (
             "gauge",
             "disk_nearly_full",
             "1 while free disk space is below --disk-reserve-bytes.",
@@ -231,6 +238,12 @@ fn process(site: &Site, metrics: &mut Metrics) {
 }
 
 fn counters(hub: &NodeHandle, metrics: &mut Metrics) {
+    metrics.put(
+        "gauge",
+        "step_delay_max_seconds",
+        "Longest time by which a step of the event loop started late, in the last one to two minutes.",
+        Duration::from_micros(hub.longest_step_delay().0).as_secs_f64(),
+    );
     let counters = hub.counters();
     for (name, help, value) in [
         (

@@ -259,6 +259,14 @@ impl ClientSink for Sink {
         out.wake();
     }
 
+    fn take_waker(&mut self) -> Option<Waker> {
+        self.out.borrow_mut().asleep.take()
+    }
+
+    fn postpone(&mut self) {
+        self.out.borrow_mut().buffer.postpone();
+    }
+
     fn resume(&mut self) {
         self.out.borrow_mut().wake();
     }

@@ -98,6 +98,7 @@ impl Server {
             more.role_ms = since.map_or(0, |since| since.as_millis() as u64);
         }
         more.proposal_bytes = self.hub.proposal_bytes();
+        more.listen_backlog = self.listen_backlog.get();
         more.host = host_name();
         (facts, more)
     }

@@ -125,8 +125,12 @@ pub fn answer(word: &str, allowed: &Allowed, facts: impl FnOnce() -> Facts) -> S
 }
 
 /// The text of `conf`.
-pub(crate) fn settings_text(facts: Facts) -> String {
-    answer("conf", &Allowed::of(&["conf"]), || facts)
+pub(crate) fn settings_text(facts: Facts, listen_backlog: Option<i32>) -> String {
+    let more = MoreFacts {
+        listen_backlog,
+        ..MoreFacts::default()
+    };
+    answer_whole("conf", &Allowed::of(&["conf"]), || (facts, more))
 }
 
 /// The reply to a word.
@@ -152,7 +156,7 @@ pub(super) fn answer_whole(
         }),
         _ if facts.mode.is_none() => writeln!(text, "{NOT_SERVING}"),
         "mntr" => monitor(&mut text, &facts, &more),
-        "conf" => listing::conf(&mut text, &facts),
+        "conf" => listing::conf(&mut text, &facts, more.listen_backlog),
         "cons" => listing::cons(&mut text, &facts),
         "dump" => listing::dump(&mut text, &facts),
         "dirs" => listing::dirs(&mut text, &facts),

@@ -83,6 +83,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         value: Value::Address(|server, address| server.zk_tls_listen = Some(address)),
     },
     Setting {
+        name: "zk-listen-backlog",
+        placeholder: "NUMBER",
+        default: Preset::Off,
+        purpose: "Maximum number of connections that wait to be accepted on each port for \
+                  ZooKeeper clients, like ZooKeeper's clientPortListenBacklog. By default, every \
+                  port asks for 65535.",
+        caution: "The system lowers it to its own limit: net.core.somaxconn on Linux. If it is \
+                  too low, clients that reconnect together lose seconds.",
+        value: Value::Number(&(1..=i32::MAX as u64), |server, number| {
+            server.zk_listen_backlog = i32::try_from(number).ok()
+        }),
+    },
+    Setting {
         name: "zk-advertise",
         placeholder: "HOST:PORT",
         default: Preset::Off,

@@ -45,7 +45,8 @@ const KEYS: &[(&str, Verdict)] = &[
          tickTime minSessionTimeout maxSessionTimeout maxClientCnxns maxCnxns jute.maxbuffer \
          serverCnxnFactory ssl.quorum.allowReverseDnsLookup admin.snapshot.enabled admin.restore.enabled \
          ssl.quorum.clientHostnameVerification fips-mode datadir.autocreate db.autocreate dataLogDir \
-         4lw.commands.whitelist readonlymode.enabled znode.container.checkIntervalMs",
+         4lw.commands.whitelist readonlymode.enabled znode.container.checkIntervalMs \
+         clientPortListenBacklog",
         Translated,
     ),
     (
@@ -155,7 +156,7 @@ const KEYS: &[(&str, Verdict)] = &[
     (
         "ssl.hostnameVerification ssl.allowReverseDnsLookup ssl.handshakeDetectionTimeoutMillis ssl.sslProvider \
          netty.* nio.* clientTcpKeepAlive \
-         tcpKeepAlive clientPortListenBacklog leader.nodelay follower.nodelay",
+         tcpKeepAlive leader.nodelay follower.nodelay",
         Harmless("it tunes Java's networking"),
     ),
     (

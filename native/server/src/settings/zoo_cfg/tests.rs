@@ -115,18 +115,20 @@ fn a_member_keeps_its_addresses_and_limits() {
     Case::of(&[
         "tickTime=4000\ndataDir=DIR\nmaxClientCnxns=0\nsnapCount=1000\n4lw.commands.whitelist=*\n\
          server.1=a:2888:3888\nserver.2=[::1]:2889:3889:participant;2183\nserver.3=c:2888:3888:OBSERVER\n\
-         maxSessionTimeout=90000\nreconfigEnabled=True",
+         maxSessionTimeout=90000\nreconfigEnabled=True\nclientPortListenBacklog=700",
     ])
     .gives(
         "data=DIR/otterkeeper id=2 listen=[::1]:2889 zk-listen=[::]:2183 peer=1=ws://a:2888,2=ws://[::1]:2889 \
          session-min-ms=8000 session-max-ms=90000 four-letter-words=* connections-per-address= reconfig=true",
     )
+    .gives("zk-listen-backlog=700")
     .notes("zoo.cfg:4: snapCount has no effect")
     .file("myid", "3")
     .gives("learner=true peer=1=ws://a:2888,2=ws://[::1]:2889,3=ws://c:2888 listen=c:2888");
     Case::of(&[ALONE]).gives(
         "four-letter-words=srvr connections-per-address=60 session-min-ms=6000 session-max-ms=60000 reconfig=",
     );
+    Case::of(&[ALONE, "clientPortListenBacklog=-1"]).gives("zk-listen-backlog=");
 }
 
 #[test]

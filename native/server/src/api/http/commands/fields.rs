@@ -19,9 +19,23 @@ pub(super) fn environment() -> Value {
     })
 }
 
+pub(super) fn configuration(facts: &Facts, backlog: Option<i32>) -> Value {
+    json!({
+        "client_port": facts.conf.client_port,
+        "data_dir": facts.conf.data,
+        "data_log_dir": facts.conf.data,
+        "tick_time": facts.conf.session_min_ms / 2,
+        "max_client_cnxns": facts.conf.connections,
+        "min_session_timeout": facts.conf.session_min_ms,
+        "max_session_timeout": facts.conf.session_max_ms,
+        "server_id": facts.conf.id,
+        "client_port_listen_backlog": backlog.unwrap_or(-1),
+    })
+}
+
 /// ZooKeeper shows its whole file here, passwords included.
-pub(super) fn initial_configuration(facts: Facts) -> Value {
-    json!({ "initial_configuration": settings_text(facts) })
+pub(super) fn initial_configuration(facts: Facts, backlog: Option<i32>) -> Value {
+    json!({ "initial_configuration": settings_text(facts, backlog) })
 }
 
 pub(super) fn monitor(monitor: &Monitor) -> Value {
@@ -69,17 +83,6 @@ pub(super) fn of_word(word: &str, facts: &Facts) -> Value {
             let connections: Value = facts.connections.iter().map(connection).collect();
             json!({ "connections": connections, "secure_connections": [] })
         }
-        "conf" => json!({
-            "client_port": facts.conf.client_port,
-            "data_dir": facts.conf.data,
-            "data_log_dir": facts.conf.data,
-            "tick_time": facts.conf.session_min_ms / 2,
-            "max_client_cnxns": facts.conf.connections,
-            "min_session_timeout": facts.conf.session_min_ms,
-            "max_session_timeout": facts.conf.session_max_ms,
-            "server_id": facts.conf.id,
-            "client_port_listen_backlog": -1,
-        }),
         "dump" => dump(facts),
         "wchc" => {
             let watched: BTreeMap<_, _> = facts.watched.iter().cloned().collect();

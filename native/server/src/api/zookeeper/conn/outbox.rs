@@ -276,6 +276,14 @@ impl ClientSink for Sink {
         out.wake();
     }
 
+    fn take_waker(&mut self) -> Option<Waker> {
+        self.0.borrow_mut().asleep.take()
+    }
+
+    fn postpone(&mut self) {
+        self.0.borrow_mut().buffer.postpone();
+    }
+
     fn resume(&mut self) {
         self.0.borrow_mut().wake();
     }

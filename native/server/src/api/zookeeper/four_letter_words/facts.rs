@@ -62,6 +62,8 @@ pub(in crate::api::zookeeper) struct MoreFacts {
     pub(in crate::api::zookeeper) proposal_bytes: Option<(u64, u64, u64)>,
     /// Time since the role, term or leader changed, in milliseconds.
     pub(in crate::api::zookeeper) role_ms: u64,
+    /// The setting `zk-listen-backlog`.
+    pub(in crate::api::zookeeper) listen_backlog: Option<i32>,
     /// Name of this machine.
     pub(in crate::api::zookeeper) host: String,
 }

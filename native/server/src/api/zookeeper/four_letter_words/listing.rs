@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::facts::{Conf, Connection, Facts};
 
-pub(super) fn conf(text: &mut String, facts: &Facts) -> fmt::Result {
+pub(super) fn conf(text: &mut String, facts: &Facts, backlog: Option<i32>) -> fmt::Result {
     let Conf {
         client_port,
         data,
@@ -31,7 +31,7 @@ pub(super) fn conf(text: &mut String, facts: &Facts) -> fmt::Result {
     writeln!(text, "maxClientCnxns={connections}")?;
     writeln!(text, "minSessionTimeout={session_min_ms}")?;
     writeln!(text, "maxSessionTimeout={session_max_ms}")?;
-    writeln!(text, "clientPortListenBacklog=-1")?;
+    writeln!(text, "clientPortListenBacklog={}", backlog.unwrap_or(-1))?;
     writeln!(text, "serverId={id}")?;
     if facts.mode == Some("standalone") {
         return Ok(());

@@ -29,6 +29,7 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
     for (key, setting) in [
         ("maxClientCnxns", "connections-per-address"),
         ("maxCnxns", "connections"),
+        ("clientPortListenBacklog", "zk-listen-backlog"),
         ("jute.maxbuffer", "request-bytes"),
         ("znode.container.checkIntervalMs", "container-check-ms"),
     ] {
