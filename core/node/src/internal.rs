@@ -18,6 +18,7 @@ pub use crate::node::admin::is_outcome_unknown;
 pub use crate::node::facts::{Handover, TreeLimit, Unfit, Verdicts, WrongClock};
 pub use crate::node::input_kinds::InputKinds;
 pub use crate::node::snapshots::SnapshotHealth;
+pub use crate::node::transfers::FailedTransfer;
 use crate::node::{CloseCause, View};
 pub use crate::wire::snapshot::salvage::{Losses, Salvage};
 
@@ -37,6 +38,18 @@ pub fn paces_snapshots(view: View<'_>) -> bool {
 #[must_use]
 pub fn has_reserve(view: View<'_>) -> bool {
     view.has_reserve()
+}
+
+/// Whether this member leads, and refuses writes so that its successor can take over.
+#[must_use]
+pub fn refuses_for_transfer(view: View<'_>) -> bool {
+    view.refuses_for_transfer()
+}
+
+/// The last leadership transfer that started on this member and failed.
+#[must_use]
+pub fn failed_transfer(view: View<'_>) -> Option<FailedTransfer> {
+    view.failed_transfer()
 }
 
 /// The bytes of the events that wait for a session's lease, by connection.

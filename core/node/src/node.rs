@@ -18,6 +18,7 @@ mod listing;
 mod outage;
 mod replica;
 pub(crate) mod snapshots;
+pub(crate) mod transfers;
 mod view;
 
 use alloc::string::String;
@@ -67,6 +68,7 @@ use self::replica::lag::Lag;
 use self::replica::recent_changes::RecentChanges;
 use self::replica::reply_limit::ReplyLimit;
 use self::snapshots::{Part, Snapshots};
+use self::transfers::Transfers;
 use crate::base::id::{ConnId, Index, LogId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
@@ -96,6 +98,7 @@ pub struct Node {
     cleaning: Cleaning,
     members: Members,
     admin: PendingAdmin,
+    transfers: Transfers,
     snapshots: Snapshots,
     facts: Facts,
     consistency_check: ConsistencyCheck,
@@ -177,6 +180,7 @@ impl Node {
             cleaning: Cleaning::new(now),
             members: Members::default(),
             admin: PendingAdmin::default(),
+            transfers: Transfers::default(),
             snapshots: Snapshots::new(frozen, bytes),
             facts: Facts::default(),
             consistency_check: ConsistencyCheck::default(),
@@ -256,7 +260,7 @@ impl Node {
         self.snapshots.hold_back_writes(&mut self.replica);
         if self.snapshots.take_stall(&self.replica) {
             // This fails on a follower and on a leader without a successor, which can only wait.
-            let _ = self.replica.raft.transfer(now, None, &mut effects);
+            self.replica.raft.hand_over(now, None, &mut effects);
         }
         self.lead();
         self.members
@@ -278,6 +282,7 @@ impl Node {
         // A cluster of one member commits without a message.
         self.apply_committed();
         self.follow_voters();
+        self.transfers.step(&mut self.replica);
         self.admin.step(&mut self.clients, &mut self.replica);
         self.clients.serve_confirmed(&mut self.replica);
         while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
@@ -441,7 +446,7 @@ impl Node {
                     }
                 }
                 Effect::Confirmed { number, index } => self.clients.confirmed(number, index),
-                Effect::Transferred { to, end } => self.admin.transfer_ended(to, end, replica),
+                Effect::Transferred { to, end } => self.transfers.ended(to, end, replica),
             }
         }
     }

@@ -65,7 +65,9 @@ use crate::raft::halt::{Halt, REPLACE_MEMBER};
 use config::RaftConfig;
 use disk::{Cut, Disk, DurableUpTo, Origin};
 use election::back_off::BackOff;
-use election::transfer::LeadershipTransfer;
+use election::transfer::limits::Retry;
+use election::transfer::successor::Repeats;
+use election::transfer::{Attempt, LeadershipTransfer};
 use election::wrong_clocks::WrongClocks;
 use leadership::Leadership;
 use log::Log;
@@ -189,9 +191,14 @@ pub struct Raft {
     snapshot: Option<SnapshotMeta>,
     /// A received snapshot whose write is in flight. Until the write is reported, appends are ignored.
     installing: Option<SnapshotMeta>,
+    /// The snapshot after which this node has last declined an offer, and when it first did.
+    declined_offer: Option<(Index, Time)>,
     commit: Index,
     /// A leadership transfer that began on this node.
     transfer: Option<LeadershipTransfer>,
+    /// The last one that has ended.
+    pub(crate) last_attempt: Attempt,
+    transfer_retry: Retry,
     /// The leader that this node has promised not to replace.
     promise: Promise,
     peer_promises: Vec<PeerPromise>,
@@ -233,6 +240,8 @@ enum State {
 struct Ballot {
     granted: Vec<NodeId>,
     refused: Vec<NodeId>,
+    /// Set while a leader's chosen successor repeats its requests.
+    repeats: Option<Repeats>,
 }
 
 /// The election timer. Its timeout is drawn when an election begins or a leader steps down, and starts again
@@ -303,8 +312,11 @@ impl Raft {
             log,
             snapshot,
             installing: None,
+            declined_offer: None,
             commit,
             transfer: None,
+            last_attempt: Attempt::default(),
+            transfer_retry: Retry::default(),
             promise: Promise::default(),
             peer_promises: Vec::new(),
             promotes_slow_learners: false,
@@ -452,7 +464,7 @@ impl Raft {
         if self.halted || !self.is_leader() {
             return Err(Refusal::NotLeader);
         }
-        if self.transfer.is_some() {
+        if self.refuses_for_transfer() {
             return Err(Refusal::TransferringLeadership);
         }
         let entry = self.next_own(payload);
@@ -538,10 +550,16 @@ impl Raft {
             return;
         }
         self.now = self.now.max(now);
+        // The inputs of this step may have moved the deadline.
+        self.review_transfer();
+        if self.is_leader() && self.stalled_transfer_due() <= self.now {
+            self.become_follower(self.vote.term, None, RoleReason::DiskStalled, out);
+        }
         let given_up = self.transfer_due() <= self.now;
         if given_up {
             self.end_transfer(TransferEnd::TimedOut, out);
         }
+        self.repeat_vote_requests(out);
         if self.is_leader() {
             let stalled = self.stall_due() <= self.now;
             if stalled
@@ -601,7 +619,7 @@ impl Raft {
             _ if self.halted => return Time::NEVER,
             State::Leader(leadership) => {
                 let stall = match self.transfer {
-                    Some(_) => Time::NEVER,
+                    Some(_) => self.stalled_transfer_due(),
                     None => self.stall_due(),
                 };
                 let due = leadership.heartbeat_due().min(self.quorum_due()).min(stall);
@@ -609,7 +627,7 @@ impl Raft {
                     .min(leadership.batch.due())
                     .min(leadership.timing.due(self.config.reserve_wait))
             }
-            _ => self.timer.due.min(self.forget_due()),
+            _ => self.timer.due.min(self.forget_due()).min(self.repeat_due()),
         };
         own.min(self.transfer_due())
             .min(self.read_index_due())

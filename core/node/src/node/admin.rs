@@ -2,18 +2,14 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use litemap::LiteMap;
 
 use super::clients::Clients;
 use super::io::NodeOutput;
 use super::replica::Replica;
-use crate::base::id::NodeId;
-use crate::base::time::{Span, Time};
 use crate::config::{Flaw, LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
 use crate::members::Change;
-use crate::raft::note::TransferEnd;
 use crate::service::command::Mirror;
 
 const CANCELLED: &str = "the change was cancelled or overridden by another one";
@@ -37,60 +33,17 @@ fn unknown(cause: &str) -> Result<(), String> {
 pub(super) struct PendingAdmin {
     /// Changes of the members, and of a mirrored ZooKeeper, by the ticket of their command.
     pub(super) changes: LiteMap<u64, u64>,
-    /// The leadership transfer under way.
-    pub(super) transfer: Option<u64>,
     /// What each change of the members asks for, by its ticket.
     pub(super) wishes: LiteMap<u64, Change>,
-    late_transfers: Vec<LateTransfer>,
-}
-
-/// A transfer that timed out after its target was asked to campaign. On slow disks, it may yet win.
-#[derive(Clone)]
-struct LateTransfer {
-    tag: u64,
-    to: NodeId,
-    since: Time,
-}
-
-impl LateTransfer {
-    fn result(&self, replica: &Replica) -> Option<Result<(), String>> {
-        let (waited, limit) = (
-            replica.now.since(self.since),
-            replica.config.stall_limit_max(),
-        );
-        let end = match replica.raft.leader() {
-            Some(leader) if leader == self.to => TransferEnd::Done,
-            Some(leader) if leader != replica.config.id => TransferEnd::Overtaken(leader),
-            Some(_) if waited >= limit => TransferEnd::TimedOut,
-            // An election is under way, in which the voters sync too.
-            None if waited >= limit.times(3) => TransferEnd::TimedOut,
-            _ => return None,
-        };
-        Some(transfer_result(
-            self.to,
-            end,
-            waited + replica.config.election_max(),
-        ))
-    }
 }
 
 impl PendingAdmin {
     /// Ends the requests whose outcome shows in the state. A node with peers steps often enough for
     /// this to need no timer.
     pub(super) fn step(&mut self, clients: &mut Clients, replica: &mut Replica) {
-        if self.wishes.is_empty() && self.late_transfers.is_empty() {
+        if self.wishes.is_empty() {
             return;
         }
-        self.late_transfers.retain(|late| {
-            let Some(result) = late.result(replica) else {
-                return true;
-            };
-            replica.out.push(NodeOutput::Done {
-                tag: late.tag,
-                result,
-            });
-            false
-        });
         self.wishes
             .retain(|ticket, _| self.changes.contains_key(ticket));
         if !replica.machine.has_lasting_changes() {
@@ -152,19 +105,6 @@ impl PendingAdmin {
         });
     }
 
-    pub(super) fn transfer_ended(&mut self, to: NodeId, end: TransferEnd, replica: &mut Replica) {
-        let Some(tag) = self.transfer.take() else {
-            return;
-        };
-        if end == TransferEnd::TimedOut && replica.raft.transfer_may_succeed() {
-            let since = replica.now;
-            self.late_transfers.push(LateTransfer { tag, to, since });
-        } else {
-            let result = transfer_result(to, end, replica.config.election_max());
-            replica.out.push(NodeOutput::Done { tag, result });
-        }
-    }
-
     /// Ends the changes whose entries a newly installed snapshot covers. Their results would never come.
     pub(super) fn end_covered_changes(&mut self, clients: &mut Clients, replica: &mut Replica) {
         self.changes.retain(|&ticket, &tag| {
@@ -185,21 +125,6 @@ impl PendingAdmin {
             }
             is_pending
         });
-    }
-}
-
-/// The result of a leadership transfer to this member, for the operator that asked for it.
-fn transfer_result(to: NodeId, end: TransferEnd, limit: Span) -> Result<(), String> {
-    match end {
-        TransferEnd::Done => Ok(()),
-        TransferEnd::TimedOut => Err(format!(
-            "member {to} did not take over within {} ms",
-            limit.as_ms()
-        )),
-        TransferEnd::Cancelled => Err("the transfer was cancelled".into()),
-        TransferEnd::Overtaken(leader) => Err(format!(
-            "member {leader} became the leader instead of member {to}"
-        )),
     }
 }
 

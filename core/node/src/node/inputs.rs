@@ -194,7 +194,7 @@ impl Node {
             }
             Admin::Transfer { to } => match replica.raft.transfer(replica.now, to, effects) {
                 Ok(_) => {
-                    self.admin.transfer = Some(tag);
+                    self.transfers.tag = Some(tag);
                     return;
                 }
                 Err(why) => Err(why),

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::access::Identities;
 use super::facts::{Unfit, Verdicts, client_bytes};
 use super::snapshots::{CopyProgress, SnapshotHealth};
+use super::transfers::FailedTransfer;
 use super::{CloseCause, ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -269,6 +270,14 @@ impl<'a> View<'a> {
 
     pub(crate) fn has_reserve(&self) -> bool {
         self.node.replica.raft.has_reserve()
+    }
+
+    pub(crate) fn refuses_for_transfer(&self) -> bool {
+        self.node.replica.raft.refuses_for_transfer()
+    }
+
+    pub(crate) fn failed_transfer(&self) -> Option<FailedTransfer> {
+        self.node.transfers.failed.clone()
     }
 
     pub(crate) fn awaited_voters(&self) -> Vec<NodeId> {

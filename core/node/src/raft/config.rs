@@ -27,6 +27,7 @@ pub(super) struct RaftConfig {
     pub(super) retry: Span,
     pub(super) disk_stall_limit: Span,
     pub(super) stall_limit_max: Span,
+    pub(super) waits_for_slow_disks: bool,
 
     // Reads and clocks.
     pub(super) lease_reads: bool,
@@ -70,6 +71,7 @@ impl RaftConfig {
             retry: config.retry,
             disk_stall_limit: config.disk_stall_limit,
             stall_limit_max: config.stall_limit_max(),
+            waits_for_slow_disks: config.waits_for_slow_disks,
             lease_reads: config.lease_reads,
             clock_drift_per_mille: config.clock_drift_per_mille,
             stamp_ahead_limit: config.stamp_ahead_limit,

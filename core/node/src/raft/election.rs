@@ -29,7 +29,7 @@ impl Raft {
         self.randomize_timeout();
         self.state = State::PreCandidate(Ballot {
             granted: [self.config.id].into(),
-            refused: Vec::new(),
+            ..Ballot::default()
         });
         self.note_role(why, out);
         let (term, last, round) = (self.vote.term.next(), self.log.last(), self.ballot);
@@ -374,6 +374,7 @@ impl Raft {
         }
         if was == Role::Leader {
             self.randomize_timeout();
+            self.await_next_leader();
         }
         if let State::Leader(leadership) = &self.state
             && !leadership.waiting_reads.is_empty()

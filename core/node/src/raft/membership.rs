@@ -172,7 +172,9 @@ impl Raft {
         if !self.serving() && !self.config.has(Flaw::NoOwnTermBarrier) {
             return Err(Unready::OwnTerm);
         }
-        if self.commit < self.membership.index() || self.configuration().is_joint() {
+        let is_unfinished =
+            self.commit < self.membership.index() || self.configuration().is_joint();
+        if is_unfinished || self.postpones_changes() {
             return Err(Unready::UnderWay);
         }
         let configuration = match step {
@@ -399,7 +401,7 @@ impl Raft {
     /// the phase may be gone.
     pub(super) fn finish_joint_phase(&mut self, out: &mut Vec<Effect>) {
         let configuration = self.membership.configuration();
-        if !self.is_leader() || !configuration.is_joint() {
+        if !self.is_leader() || !configuration.is_joint() || self.postpones_changes() {
             return;
         }
         // Until the joint configuration is committed, the old set may still decide alone (paper,
@@ -434,7 +436,7 @@ pub enum Unready {
     NotLeader,
     /// The leader has not committed an entry of its own term yet.
     OwnTerm,
-    /// The previous change is not finished.
+    /// The previous change, or a leadership transfer, is not finished.
     UnderWay,
     /// This learner has not caught up with the leader's log.
     Behind(NodeId),

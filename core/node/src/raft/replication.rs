@@ -6,6 +6,7 @@ mod heartbeat;
 pub(super) mod progress;
 mod reserve;
 mod snapshot;
+mod sync_time;
 pub(super) mod timing;
 
 use alloc::vec::Vec;
@@ -91,6 +92,10 @@ impl Raft {
             commit = self.commit;
         }
         peer.sent_commit = peer.sent_commit.max(commit);
+        // A slow disk does not keep a peer from answering heartbeats.
+        if self.silent_at(peer.heard) <= self.now {
+            peer.sync_time.interrupt();
+        }
         let message = Message::Heartbeat {
             term: self.vote.term,
             commit,
@@ -108,6 +113,7 @@ impl Raft {
         let Some(meta) = self.snapshot.clone() else {
             return;
         };
+        peer.sync_time.interrupt();
         peer.stream = Stream::Snapshot {
             last: meta.last,
             since: self.now,
@@ -155,12 +161,15 @@ impl Raft {
             Stream::Probe { sent } => {
                 let bytes = entries.iter().map(Entry::encoded_bytes).sum();
                 *sent = Some(self.now + self.config.transfer_time(bytes));
+                if prev.index < end {
+                    peer.sync_time.probed(end, self.now);
+                }
             }
             Stream::Replicate(window) if prev.index < end => {
                 let bytes = self.log.bytes_after(prev.index) - self.log.bytes_after(end);
                 window.sent(end, bytes, self.now);
                 peer.next = end.next();
-                peer.sends_entries(self.now);
+                peer.sends_entries(end, self.now);
             }
             Stream::Replicate(_) | Stream::Snapshot { .. } => {}
         }
@@ -272,7 +281,13 @@ impl Raft {
             return; // No answer to this leader.
         }
         let begins = peer.acknowledged(matched, reachable, self.now);
-        if self.commit < peer.next {
+        // On a slow disk, the link may still break long after the entries were sent.
+        let reached = if self.config.waits_for_slow_disks {
+            peer.matched
+        } else {
+            peer.next.prev()
+        };
+        if self.commit <= reached {
             peer.resumes_after = None;
         }
         peer.advance_catch_up(last, self.config.election_min, self.now);

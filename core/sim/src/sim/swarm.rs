@@ -3,8 +3,8 @@
 //! healed, and the cluster must work again (`heal`). Half of the seeds end with an `ordeal`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
 //! quarter follow one from empty disks on (`life`). Some run one short of memory or disk space
-//! (`scarcity`), or one whose clients use the whole API (`api`). `reached` counts the situations
-//! that came up.
+//! (`scarcity`), one whose clients use the whole API (`api`), or one that changes its leader or its
+//! members on `slow_disks`. `reached` counts the situations that came up.
 
 mod ambush;
 mod api;
@@ -20,6 +20,7 @@ mod plan;
 mod reached;
 mod refusals;
 mod scarcity;
+mod slow_disks;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -261,6 +262,11 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     if failure.is_none() && floods && options.checks && Rng::stream(seed, 42).chance(100) {
         gathered.last.clear();
         failure = arrivals::run(seed, &mut plan);
+    }
+    let slows_disks = options.profile == Profile::Mixed && sim.flaw.is_none();
+    if failure.is_none() && slows_disks && options.checks && Rng::stream(seed, 60).chance(120) {
+        gathered.last.clear();
+        failure = slow_disks::run(seed, None, &mut plan);
     }
     SeedOutcome {
         seed,

@@ -8,6 +8,7 @@
 //! | `leases` | each member's messages and clock | the steps of session leases |
 //! | `joint`, `log_share`, `reasons` | each member's steps | its members, log size and refusals |
 //! | `outages` | the same | that a short outage disconnects no ZooKeeper client |
+//! | `transfers` | each leader's steps | how long and how often a handover refuses writes |
 //! | `monitor` | the cluster over time | the guarantees that span time |
 //!
 //! `property` names what is checked.
@@ -23,6 +24,7 @@ pub(super) mod oracle;
 mod outages;
 pub(super) mod property;
 mod reasons;
+mod transfers;
 
 /// Whether each step is checked against the rules for leases, refusals, the log and membership
 /// changes. A browser checks only their consequences, which keeps the page within its size budget.

@@ -8,7 +8,8 @@ use std::rc::Rc;
 
 use otterkeeper_node::base::id::LogId;
 use otterkeeper_node::internal::{
-    SnapshotHealth, Unfit, Verdicts, WrongClock, rejected_snapshot, snapshot_health, verdicts,
+    FailedTransfer, SnapshotHealth, Unfit, Verdicts, WrongClock, failed_transfer,
+    rejected_snapshot, snapshot_health, verdicts,
 };
 use otterkeeper_node::node::{DiskSpace, NodeInput, Outage, View};
 use tokio::task::yield_now;
@@ -37,6 +38,7 @@ pub(super) struct Machine {
 #[derive(Default)]
 struct Logged {
     verdicts: Verdicts,
+    failed_transfer: Option<FailedTransfer>,
     health: SnapshotHealth,
     outage: Option<Outage>,
     warnings: Warnings,
@@ -50,6 +52,7 @@ impl Machine {
             // Lets the node take the report.
             yield_now().await;
             self.hub.with_view(|view| {
+                logged.log_failed_transfer(view);
                 logged.log_verdicts(&self, view);
                 logged.log_snapshots(view);
                 logged.log_outage(view);
@@ -85,6 +88,15 @@ impl Machine {
 }
 
 impl Logged {
+    fn log_failed_transfer(&mut self, view: View<'_>) {
+        let before = core::mem::replace(&mut self.failed_transfer, failed_transfer(view));
+        if let Some(failed) = &self.failed_transfer
+            && self.failed_transfer != before
+        {
+            tracing::warn!("leadership transfer failed: {}", failed.why);
+        }
+    }
+
     fn log_verdicts(&mut self, machine: &Machine, view: View<'_>) {
         let now = verdicts(view);
         let before = core::mem::replace(&mut self.verdicts, now.clone());

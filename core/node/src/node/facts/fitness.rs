@@ -87,7 +87,7 @@ impl Node {
         let (at, raft) = (self.replica.now, &mut self.replica.raft);
         if let Some(why) = why
             && let Some(to) = raft.fit_successor()
-            && raft.transfer(at, Some(to), effects).is_ok()
+            && raft.hand_over(at, Some(to), effects)
         {
             self.facts.verdicts.handover = Some(Handover { at, to, why });
         }

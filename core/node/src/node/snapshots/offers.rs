@@ -44,11 +44,19 @@ impl Snapshots {
             if !replica.raft.has_heard(to, replica.config.election_max()) {
                 return false;
             }
-            if let Some(held) = self.offer(replica) {
+            if let Some(held) = self.delivered(to, replica).or_else(|| self.offer(replica)) {
                 *meta = held;
             }
         }
         true
+    }
+
+    /// The snapshot whose last part a peer was sent, if the log continues from it. The peer may
+    /// take long to install it, and answers another offer of it with an acknowledgement.
+    fn delivered(&self, to: NodeId, replica: &Replica) -> Option<SnapshotMeta> {
+        let meta = self.sending.get(&to)?.completed.as_ref()?;
+        let is_enough = replica.raft.first_index() <= meta.last.index.next();
+        (is_enough && replica.config.waits_for_slow_disks).then(|| meta.clone())
     }
 
     /// The state for this node's next snapshot. If only one copy fits, it is the one that a peer is
@@ -109,6 +117,9 @@ impl Snapshots {
             }
         } else if let Some(meta) = self.offer(replica) {
             // That snapshot is gone. Without a new offer, the peer would ask for it for ever.
+            if let Some(sending) = self.sending.get_mut(&from) {
+                sending.completed = None;
+            }
             replica.send(
                 from,
                 PeerMessage::Raft(RaftMessage::SnapshotOffer { term, meta }),

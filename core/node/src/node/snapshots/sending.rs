@@ -13,7 +13,7 @@ use crate::base::id::LogId;
 use crate::base::time::Time;
 use crate::config::{Flaw, transfer_time};
 use crate::node::replica::Replica;
-use crate::raft::message::Message;
+use crate::raft::message::{Message, SnapshotMeta};
 
 /// The most parts in flight. With the default size, that is 50 MB/s to a peer 80 ms away.
 pub(super) const WINDOW: usize = 16;
@@ -36,6 +36,8 @@ pub(super) struct Sending {
     resends: u32,
     /// Bytes of the parts that the peer has acknowledged.
     pub(super) copied: u64,
+    /// The snapshot, once its last part has been sent.
+    pub(super) completed: Option<SnapshotMeta>,
 }
 
 impl Sending {
@@ -67,6 +69,7 @@ impl Sending {
                 let resumes = last == self.last && !cursor.is_empty();
                 *self = Self {
                     copied: if resumes { self.copied } else { 0 },
+                    completed: None,
                     last,
                     in_flight: VecDeque::new(),
                     next: Some(cursor),
@@ -98,6 +101,7 @@ impl Sending {
         self.in_flight
             .push_back((cursor.clone(), bytes.len() as u64));
         self.next.clone_from(&next);
+        self.completed = next.is_none().then(|| frozen.meta.clone());
         Some(Message::SnapshotPart {
             term: replica.raft.term(),
             last: self.last,

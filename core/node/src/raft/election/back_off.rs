@@ -6,7 +6,7 @@ use crate::config::{Flaw, MAX_REQUEST_BYTES};
 use crate::raft::{Raft, State};
 
 /// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and then sync its vote.
-const LONGEST: Span = Span::from_ms(4_500);
+pub(super) const LONGEST: Span = Span::from_ms(4_500);
 /// Terms in a row without a leader that cause no back-off, because healthy members split their votes now and then.
 const FREE_TERMS: u32 = 2;
 /// How long a disk counts as slow after a slow write.
@@ -114,6 +114,11 @@ impl Raft {
         } else {
             Span(0)
         }
+    }
+
+    /// When a peer counts as silent, if it was last heard at `heard`.
+    pub(in crate::raft) fn silent_at(&self, heard: Time) -> Time {
+        heard + self.config.election_max + self.patience(heard)
     }
 
     /// Notes when the cluster starts to commit without this node's disk.

@@ -1,13 +1,18 @@
 //! Leadership transfer: the leader brings another voter up to date, then asks it to campaign at once.
 //! Meanwhile the leader refuses proposals, so that the target can catch up (Raft dissertation, section 3.10).
+//! `limits` decides when that starts, and how long each stage may take.
+
+pub(in crate::raft) mod limits;
+pub(in crate::raft) mod successor;
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use self::limits::Retry;
 use crate::base::id::{LogId, NodeId};
-use crate::base::time::Time;
+use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::raft::message::Message;
 use crate::raft::note::{Note, TransferEnd, TransferStage};
@@ -19,15 +24,29 @@ use crate::raft::{Effect, Raft, State};
 pub(in crate::raft) struct LeadershipTransfer {
     /// The member that is to lead.
     to: NodeId,
-    /// When the transfer is given up.
+    begun: Time,
+    /// Since when the leader refuses proposals; `None` while the target is catching up.
+    refuses_since: Option<Time>,
+    /// When the transfer is given up, unless it makes progress.
     until: Time,
     /// When the target was last asked to campaign.
     asked: Option<Time>,
 }
 
+/// How far a transfer got before it ended.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Attempt {
+    pub(crate) took: Span,
+    /// Why the target was never asked to campaign, if so.
+    pub(crate) obstacle: Option<&'static str>,
+    /// Whether it was asked, and its election had not reached this leader yet.
+    may_succeed: bool,
+}
+
 impl Raft {
     /// Begins to transfer the leadership to this voter, or to the one with the longest log.
-    /// `Effect::Transferred` says how the transfer ended, at the latest after the longest election timeout.
+    /// `Effect::Transferred` says how the transfer ended. Without `NodeConfig::waits_for_slow_disks`,
+    /// that takes at most the longest election timeout.
     ///
     /// # Errors
     /// Why the transfer cannot begin, as a sentence.
@@ -70,6 +89,27 @@ impl Raft {
         Ok(to)
     }
 
+    /// Begins a transfer that nobody asked for, unless one has failed lately. Returns whether it did.
+    pub(crate) fn hand_over(
+        &mut self,
+        now: Time,
+        to: Option<NodeId>,
+        out: &mut Vec<Effect>,
+    ) -> bool {
+        self.transfer_retry.not_before <= self.now.max(now) && self.transfer(now, to, out).is_ok()
+    }
+
+    /// Whether this leader refuses proposals because of a transfer.
+    pub(crate) fn refuses_for_transfer(&self) -> bool {
+        let refuses = |transfer: LeadershipTransfer| transfer.refuses_since.is_some();
+        self.transfer.is_some_and(refuses) && self.is_leader()
+    }
+
+    /// Whether membership changes wait too. Like any entry, one could cost the target its election.
+    pub(in crate::raft) fn postpones_changes(&self) -> bool {
+        self.config.waits_for_slow_disks && self.refuses_for_transfer()
+    }
+
     /// Gives up a leadership transfer. False if none was under way. A target that was already asked to
     /// campaign may still win.
     pub fn cancel_transfer(&mut self, out: &mut Vec<Effect>) -> bool {
@@ -98,6 +138,7 @@ impl Raft {
     /// Whether the target of a transfer that has timed out may still win its election.
     pub(crate) fn transfer_may_succeed(&self) -> bool {
         match &self.state {
+            _ if self.config.waits_for_slow_disks => self.last_attempt.may_succeed,
             State::Leader(leadership) => leadership.sent_timeout_now,
             _ => true,
         }
@@ -108,12 +149,32 @@ impl Raft {
     }
 
     pub(in crate::raft) fn end_transfer(&mut self, end: TransferEnd, out: &mut Vec<Effect>) {
-        let Some(LeadershipTransfer { to, .. }) = self.transfer.take() else {
+        let Some(transfer) = self.transfer.take() else {
             return;
         };
-        let stage = TransferStage::Ended(end);
+        self.last_attempt = Attempt {
+            took: self.now.since(transfer.begun),
+            obstacle: self.obstacle(&transfer),
+            may_succeed: transfer.asked.is_some() && self.is_leader(),
+        };
+        self.back_off_after(&transfer);
+        let (to, stage) = (transfer.to, TransferStage::Ended(end));
         self.note(|| Note::Transfer { to, stage }, out);
         out.push(Effect::Transferred { to, end });
+    }
+
+    fn obstacle(&self, transfer: &LeadershipTransfer) -> Option<&'static str> {
+        if transfer.asked.is_some() {
+            None
+        } else if !self.is_leader() {
+            Some("no leader was elected")
+        } else if !self.has_heard(transfer.to, self.config.election_max) {
+            Some("it is not responding")
+        } else if transfer.refuses_since.is_none() {
+            Some("it did not catch up with the log")
+        } else {
+            Some("it did not store the last entries in time")
+        }
     }
 
     /// Ends a transfer of an earlier term, because `leader` leads the current one.
@@ -123,10 +184,14 @@ impl Raft {
             _ => TransferEnd::Overtaken(leader),
         };
         self.end_transfer(end, out);
+        if leader != self.config.id {
+            self.transfer_retry = Retry::default();
+        }
     }
 
     /// Asks the target to campaign once its log is complete, and repeats that with each heartbeat interval.
     pub(in crate::raft) fn transfer_leadership(&mut self, out: &mut Vec<Effect>) {
+        self.review_transfer();
         let (term, last, now) = (self.vote.term, self.log.last(), self.now);
         let (State::Leader(leadership), Some(transfer)) = (&mut self.state, &mut self.transfer)
         else {
@@ -137,7 +202,8 @@ impl Raft {
         };
         let again = transfer.asked.map(|asked| asked + self.config.heartbeat);
         // With a shorter log, the target could lose the election.
-        let ready = peer.matched >= last.index || self.config.has(Flaw::TransferUnready);
+        let is_complete = transfer.refuses_since.is_some() && peer.matched >= last.index;
+        let ready = is_complete || self.config.has(Flaw::TransferUnready);
         if !ready || again.is_some_and(|again| now < again) {
             return;
         }
@@ -155,12 +221,19 @@ impl Raft {
         let ready = self.log.last() >= last || self.config.has(Flaw::TransferUnready);
         if ready && self.may_campaign() {
             self.become_candidate(true, out);
+            self.wait_for_slow_voters();
         }
     }
 
     fn begin_transfer(&mut self, to: NodeId, until: Time, out: &mut Vec<Effect>) {
-        let asked = None;
-        self.transfer = Some(LeadershipTransfer { to, until, asked });
+        self.transfer = Some(LeadershipTransfer {
+            to,
+            begun: self.now,
+            refuses_since: (!self.config.waits_for_slow_disks).then_some(self.now),
+            until,
+            asked: None,
+        });
+        self.review_transfer();
         let stage = TransferStage::Begun;
         self.note(|| Note::Transfer { to, stage }, out);
     }

@@ -57,7 +57,7 @@ impl Raft {
     pub(in crate::raft) fn hand_over_wrong_clock(&mut self, out: &mut Vec<Effect>) {
         if self.has_wrong_clock(self.config.id)
             && self.wrong_clocks.hand_over_at <= self.now
-            && self.transfer(self.now, None, out).is_ok()
+            && self.hand_over(self.now, None, out)
         {
             self.wrong_clocks.hand_over_at = self.now + self.wrong_clock_wait();
         }

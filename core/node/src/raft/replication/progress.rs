@@ -3,6 +3,7 @@
 
 use alloc::collections::VecDeque;
 
+use super::sync_time::SyncTime;
 use crate::base::id::{Index, LogId, NodeId};
 use crate::base::time::{Span, Time};
 use crate::raft::config::RaftConfig;
@@ -40,6 +41,7 @@ pub(in crate::raft) struct Progress {
     /// When entries were sent last, and how long after those before.
     sent_at: Time,
     pace: Span,
+    pub(in crate::raft) sync_time: SyncTime,
     /// Whether the peer gets only committed entries, because others are faster.
     pub(in crate::raft) is_in_reserve: bool,
     /// How many timed entries the peer had at their commit, since the last race began.
@@ -52,7 +54,7 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) heard: Time,
     /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
     pub(in crate::raft) promised: Time,
-    /// The last entry of the snapshot that the peer catches up from, until it has been sent all committed entries.
+    /// The last entry of the snapshot that the peer catches up from, until it has all committed entries.
     pub(in crate::raft) resumes_after: Option<Index>,
     /// How a learner catches up; `None` for a voter.
     learner: Option<CatchUp>,
@@ -133,6 +135,7 @@ impl Progress {
             awaited: (Index(0), Index(0)),
             sent_at: now,
             pace: Span(u64::MAX),
+            sync_time: SyncTime::default(),
             is_in_reserve: false,
             wins: 0,
             round: 0,
@@ -165,8 +168,13 @@ impl Progress {
         }
     }
 
-    /// Notes that entries are sent.
-    pub(in crate::raft) fn sends_entries(&mut self, now: Time) {
+    pub(in crate::raft) const fn is_streaming(&self) -> bool {
+        matches!(self.stream, Stream::Replicate(_))
+    }
+
+    /// Notes that the entries up to `last` are sent.
+    pub(in crate::raft) fn sends_entries(&mut self, last: Index, now: Time) {
+        self.sync_time.sent(last, now);
         self.pace = now.since(self.sent_at);
         self.sent_at = now;
     }
@@ -260,6 +268,9 @@ impl Progress {
         if matched < self.matched {
             return false; // An ack that was overtaken.
         }
+        if matched > self.matched {
+            self.sync_time.acknowledged(matched, now);
+        }
         self.matched = matched;
         match &mut self.stream {
             Stream::Replicate(window) => {
@@ -293,11 +304,13 @@ impl Progress {
         self.next = self.matched.max(last_match).next();
         self.sent_commit = self.sent_commit.min(self.matched);
         self.stream = Stream::Probe { sent: None };
+        self.sync_time.interrupt();
     }
 
     /// Returns to the last acknowledged entry, because appends may have been lost. The next probe waits until
     /// the peer answers a heartbeat. True if this ends a stream of appends.
     pub(in crate::raft) fn probe_again(&mut self) -> bool {
+        self.sync_time.interrupt();
         let streams = matches!(self.stream, Stream::Replicate(_));
         if let Stream::Replicate(_) = self.stream {
             self.next = self.matched.next();

@@ -174,11 +174,30 @@ impl Raft {
             return;
         }
         if self.commit < meta.last.index && !self.log_reaches(meta.last) {
-            return out.push(Effect::Offered { from, meta });
+            if !self.prefers_log(from, out) {
+                out.push(Effect::Offered { from, meta });
+            }
+            return;
         }
         self.commit_to(meta.last.index, out);
         // The committed entries here equal the leader's.
         self.acknowledge(from, self.commit, out);
+    }
+
+    /// Whether to decline an offer for now. If the log ends with a snapshot, the leader may have
+    /// missed its acknowledgement, so this repeats it. A leader that still offers another snapshot
+    /// after that cannot continue from its log.
+    fn prefers_log(&mut self, leader: NodeId, out: &mut Vec<Effect>) -> bool {
+        let last = self.log.last();
+        let ends_with_snapshot = self.snapshot.as_ref().is_some_and(|meta| meta.last == last);
+        if !ends_with_snapshot || !self.config.waits_for_slow_disks {
+            return false;
+        }
+        self.acknowledge(leader, last.index, out);
+        self.declined_offer
+            .take_if(|(after, _)| *after != last.index);
+        let (_, since) = *self.declined_offer.get_or_insert((last.index, self.now));
+        self.now < since + self.config.retry.times(2)
     }
 
     /// Passes on a peer's request for a part. As long as requests come, the offer is not repeated.

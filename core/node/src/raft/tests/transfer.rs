@@ -1,5 +1,7 @@
 //! Leadership transfer, by request and because of a disk that hangs.
 
+mod slow_disks;
+
 use super::super::{Refusal, State};
 use super::*;
 

@@ -13,7 +13,7 @@ pub use super::load::Workload;
 use super::ordeal::Ordeal;
 pub use super::ordeal::{Lasting, OrdealKind, Trouble};
 pub use super::scarcity::Scarcity;
-use super::{Failure, Gathered, load, mix_versions, refusals, scarcity};
+use super::{Failure, Gathered, load, mix_versions, refusals, scarcity, slow_disks};
 use crate::base::rng::Rng;
 use crate::config::Flaw;
 use crate::sim::world::machine::AMPLE_SHARE;
@@ -27,6 +27,7 @@ pub enum Part {
     Life(Episode),
     Scarcity(Scarcity),
     Refusals,
+    SlowDisks,
 }
 
 /// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
@@ -39,6 +40,7 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
         Part::Life(episode) => simulate_episode(seed, episode, flaw).failure,
         Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
         Part::Refusals => refusals::run(seed, flaw, unused.0),
+        Part::SlowDisks => slow_disks::run(seed, flaw, unused.0),
     }
 }
 

@@ -9,6 +9,7 @@ use super::joint::JointChanges;
 use super::log_share::LogShare;
 use super::outages::Outages;
 use super::reasons::Reasons;
+use super::transfers::Transfers;
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
 use crate::config::LEASE_LEVEL;
@@ -56,6 +57,7 @@ pub(crate) struct Observed {
     log: LogShare,
     reasons: Reasons,
     outages: Outages,
+    transfers: Transfers,
 }
 
 impl Monitor {
@@ -81,6 +83,7 @@ impl Observed {
             log: LogShare::new(),
             reasons: Reasons::default(),
             outages: Outages::default(),
+            transfers: Transfers::default(),
         }
     }
 
@@ -91,6 +94,7 @@ impl Observed {
             self.log.receive(now, input);
             self.reasons.receive(now, view, input);
             self.outages.receive(now, view, input);
+            self.transfers.receive(now, input);
         }
     }
 
@@ -138,6 +142,10 @@ impl Sim {
             ),
             (Property::MajorityCommits, observed.joint.check_step(view)),
             (Property::Answers, observed.reasons.check_step(view, out)),
+            (
+                Property::MajorityCommits,
+                observed.transfers.check_step(view, out),
+            ),
         ] {
             if let Err(text) = checked {
                 self.breach(property, format!("member {id} {text}"));
