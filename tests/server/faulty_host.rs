@@ -1,5 +1,6 @@
 //! The promises to clients hold on a host whose disk is full or whose clock is wrong.
 
+mod handovers;
 mod heartbeats;
 mod repairs;
 mod stalls;
@@ -7,6 +8,18 @@ mod stalls;
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
 
 use super::promises::readiness;
+
+fn use_faulty_disks(cluster: &mut Cluster) {
+    let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
+    let folder = cluster.folder().display().to_string();
+    cluster.set_variable("LD_PRELOAD", &library);
+    cluster.set_variable("OTTERKEEPER_DISK", &format!("{folder}/disk-{{id}}"));
+    cluster.set_variable("OTTERKEEPER_BLOCKING_CALLS", &format!("{folder}/calls"));
+}
+
+fn set_disk(cluster: &Cluster, number: usize, state: &str) {
+    std::fs::write(cluster.folder().join(format!("disk-{}", number + 1)), state).unwrap();
+}
 
 #[test]
 #[ignore = "needs the faulty disk: cargo xtask test --full"]

@@ -6,20 +6,9 @@ use otterkeeper_tests::process::{
     Cluster, Signal, http, metric, otterkeeper, signal, wait_until, word,
 };
 
+use super::{set_disk, use_faulty_disks};
 use crate::server::lifecycle::{add, get, run, wait_for_state};
 use crate::storage::scrub::{flip, wait_for_finding};
-
-fn use_faulty_disks(cluster: &mut Cluster) {
-    let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
-    let folder = cluster.folder().display().to_string();
-    cluster.set_variable("LD_PRELOAD", &library);
-    cluster.set_variable("OTTERKEEPER_DISK", &format!("{folder}/disk-{{id}}"));
-    cluster.set_variable("OTTERKEEPER_BLOCKING_CALLS", &format!("{folder}/calls"));
-}
-
-fn set_disk(cluster: &Cluster, number: usize, state: &str) {
-    fs::write(cluster.folder().join(format!("disk-{}", number + 1)), state).unwrap();
-}
 
 #[track_caller]
 fn assert_no_blocking_calls(cluster: &Cluster, processes: usize) {

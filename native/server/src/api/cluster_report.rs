@@ -38,6 +38,8 @@ pub(crate) use self::watch_place::WatchPlace;
 
 /// Time in which a member answers a question that needs a search.
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);
+/// More than a leadership transfer takes on slow disks.
+const TRANSFER_LIMIT: Duration = Duration::from_secs(60);
 
 /// What one member asks another. An answer that is null means that there is none.
 #[derive(Serialize, Deserialize)]
@@ -138,7 +140,11 @@ async fn ask(peers: &Peers, id: NodeId, question: &Question) -> Result<Value, St
         NotAsked::Older => format!("member {id} runs an older version, which does not report this"),
         NotAsked::Busy => no_answer(),
     })?;
-    match timeout(ANSWER_LIMIT, answer).await {
+    let limit = match question {
+        Question::Transfer(_) => TRANSFER_LIMIT,
+        _ => ANSWER_LIMIT,
+    };
+    match timeout(limit, answer).await {
         Ok(Ok(answer)) if !answer.is_null() => Ok(answer),
         _ => Err(no_answer()),
     }

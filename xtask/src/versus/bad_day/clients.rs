@@ -42,7 +42,7 @@ impl Programs {
 
     pub(super) fn lock_holder(&self, servers: &str) -> Plan {
         let mut command = Command::new(&self.python);
-        let script = crate::root().join("xtask/src/versus/bad_day/lock_holder.py");
+        let script = crate::root().join("tests/rig/clients/lock_holder.py");
         command.arg(script).arg(servers);
         Plan { command, size: 1 }
     }
