@@ -344,6 +344,7 @@ mod tests {
             pending_syncs: 3,
             proposal_bytes,
             role_ms: 9,
+            listen_backlog: None,
             host: "keeper".into(),
         };
         let say = |word, mode, proposals| {

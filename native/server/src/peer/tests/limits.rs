@@ -191,7 +191,9 @@ fn a_long_reply_to_a_handshake_is_refused() {
                 let socket = accept_async(listener.accept().await.unwrap().0).await;
                 let mut stream = socket.unwrap().into_inner();
                 stream.read_u8().await.unwrap();
-                let hello = one.hello(NodeId(2), "", LaneKind::Control, SecretProof::default());
+                let hello = one
+                    .hello(NodeId(2), "", LaneKind::Control, SecretProof::default())
+                    .await;
                 let mut text = serde_json::to_vec(&Handshake::Hello(hello)).unwrap();
                 text.resize(length, b' ');
                 let head = [&[0x81, 0x7f], &(length as u64).to_be_bytes()[..]].concat();

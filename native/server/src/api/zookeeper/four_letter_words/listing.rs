@@ -308,7 +308,7 @@ mod tests {
     #[test]
     fn settings_are_shown() {
         let mut text = String::new();
-        conf(&mut text, &facts()).unwrap();
+        conf(&mut text, &facts(), None).unwrap();
         assert!(text.starts_with("clientPort=0\nsecureClientPort=-1\ndataDir=\ndataDirSize=7\n"));
         assert!(
             text.contains("\nserverId=0\n") && text.contains("\nmembership: \n"),
