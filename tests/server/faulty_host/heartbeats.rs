@@ -1,6 +1,8 @@
 //! The node's thread never waits for a disk, and nothing gets ahead of the stored identity.
 
+use core::time::Duration;
 use std::fs;
+use std::thread::sleep;
 
 use otterkeeper_tests::process::{
     Cluster, Signal, http, metric, otterkeeper, signal, wait_until, word,
@@ -9,6 +11,17 @@ use otterkeeper_tests::process::{
 use super::{set_disk, use_faulty_disks};
 use crate::server::lifecycle::{add, get, run, wait_for_state};
 use crate::storage::scrub::{flip, wait_for_finding};
+
+/// A cluster of one member, and a server that waits to be added.
+fn with_joiner() -> (Cluster, usize) {
+    let mut cluster = Cluster::prepare(1, &[]);
+    use_faulty_disks(&mut cluster);
+    cluster.run(0);
+    cluster.wait_all();
+    let new = cluster.join();
+    wait_for_state(&cluster, new, "waiting");
+    (cluster, new)
+}
 
 #[track_caller]
 fn assert_no_blocking_calls(cluster: &Cluster, processes: usize) {
@@ -85,12 +98,7 @@ fn certificates_are_reloaded_on_another_thread() {
 #[test]
 #[ignore = "needs the faulty disk: cargo xtask test --full"]
 fn a_joiner_answers_probes_but_no_peer_until_its_identity_is_durable() {
-    let mut cluster = Cluster::prepare(1, &[]);
-    use_faulty_disks(&mut cluster);
-    cluster.run(0);
-    cluster.wait_all();
-    let new = cluster.join();
-    wait_for_state(&cluster, new, "waiting");
+    let (cluster, new) = with_joiner();
     run(&cluster, 0, "set / data");
     let identity = || fs::read_to_string(cluster.data(new).join("identity")).unwrap();
     set_disk(&cluster, new, "hung");
@@ -115,16 +123,24 @@ fn a_joiner_answers_probes_but_no_peer_until_its_identity_is_durable() {
 #[test]
 #[ignore = "needs the faulty disk: cargo xtask test --full"]
 fn a_joiner_that_cannot_store_its_identity_exits() {
-    let mut cluster = Cluster::prepare(1, &[]);
-    use_faulty_disks(&mut cluster);
-    cluster.run(0);
-    cluster.wait_all();
-    let new = cluster.join();
-    wait_for_state(&cluster, new, "waiting");
+    let (mut cluster, new) = with_joiner();
     let folder = cluster.data(new);
     let name = folder.file_name().unwrap().display();
     set_disk(&cluster, new, &format!("fails-in {name}"));
     let _command = add(&cluster, new);
     assert!(!cluster.ends(new));
     cluster.wait_for_log(new, "cannot store the member's identity");
+}
+
+#[test]
+#[ignore = "needs the faulty disk: cargo xtask test --full"]
+fn the_operator_waits_for_a_joiner_whose_disk_outlasts_a_handshake() {
+    let (cluster, new) = with_joiner();
+    set_disk(&cluster, new, "hung");
+    let mut command = add(&cluster, new);
+    let temporary = cluster.data(new).join("identity.tmp");
+    wait_until("it stores", || temporary.exists(), |exists| *exists);
+    sleep(Duration::from_millis(2_500));
+    set_disk(&cluster, new, "healthy");
+    assert!(command.ends().success());
 }

@@ -2,10 +2,11 @@
 
 use core::future::Future;
 use core::pin::Pin;
+use core::time::Duration;
 
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
 use otterkeeper_node::lifecycle::{Greeting, NoReply};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::Peers;
 use super::link::HANDSHAKE_LIMIT;
@@ -15,6 +16,9 @@ use super::wire::lane::LaneKind;
 use crate::driver::PeerProbe;
 use crate::storage::identity::Member;
 
+/// How long a server may take to store its identity: four syncs of the slowest supported disk.
+const SLOW_DISK_LIMIT: Duration = Duration::from_secs(8);
+
 impl Peers {
     /// Connects to the server at `address`, which is to become member `id`. Returns its replica ID
     /// and its address for clients, and tells it the addresses of the members.
@@ -22,19 +26,38 @@ impl Peers {
     /// # Errors
     /// Why the server cannot become a member.
     pub async fn meet(&self, id: NodeId, address: &str) -> Result<Member, String> {
-        Ok(self.meet_with_share(id, address).await?.0)
+        let reply = self.exchange_hellos(id, address).await;
+        Ok(self.vet(id, address, reply)?.0)
     }
 
-    /// Like [`Self::meet`], and also returns the enforced share of the server's memory budget.
+    /// Like [`Self::meet`], for an operator, who should not have to ask twice. Also returns the
+    /// enforced share of the server's memory budget.
     pub(crate) async fn meet_with_share(
         &self,
         id: NodeId,
         address: &str,
     ) -> Result<(Member, Option<u64>), String> {
-        let hello = self.exchange_hellos(id, address).await;
+        let started = Instant::now();
+        loop {
+            let asked = Instant::now();
+            let reply = self.exchange_hellos(id, address).await;
+            // The server stores what it learns from a first greeting before it replies.
+            let is_late = reply.is_err() && asked.elapsed() >= HANDSHAKE_LIMIT;
+            if !is_late || started.elapsed() >= SLOW_DISK_LIMIT {
+                return self.vet(id, address, reply);
+            }
+        }
+    }
+
+    fn vet(
+        &self,
+        id: NodeId,
+        address: &str,
+        reply: Result<Hello, NoReply>,
+    ) -> Result<(Member, Option<u64>), String> {
         let Hello {
             greeting, budget, ..
-        } = hello.map_err(|why| why.explain(address))?;
+        } = reply.map_err(|why| why.explain(address))?;
         self.life().look(|life, node| life.vet(&greeting, node))?;
         let member = Member {
             node: id,
