@@ -46,9 +46,10 @@ impl Peers {
                 return verdict;
             }
             self.life().stored().await;
-            verdict?;
-            // The peer may have been removed meanwhile, so it is checked again.
-            self.started().await;
+            // A running node may have removed the peer meanwhile, so it is asked again.
+            if verdict.is_err() || self.life().node().is_none() {
+                return verdict;
+            }
         }
     }
 

@@ -333,7 +333,7 @@ impl Peers {
 
     /// Waits shortly for the node of a member that belongs to a cluster. The node starts soon after the
     /// process, and its log decides which peers are accepted.
-    pub(super) async fn started(&self) {
+    async fn started(&self) {
         let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;
         let is_waiting = || self.life().cluster().is_some() && self.life().node().is_none();
         while is_waiting() && tokio::time::Instant::now() < until {
