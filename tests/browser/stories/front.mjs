@@ -35,7 +35,7 @@ export function front({ open, home, browser }) {
 
     await filled.getByText("Split network").click();
     await says(page, "Two leaders");
-    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c", "bubble", "logs-committed", "logs-open"]);
+    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c", "logs-committed", "logs-open"]);
     await page.getByTestId("guest-b").getByText("stored on 3 of 5").waitFor();
     await page.getByTestId("guest-c").getByText("only on 1 of 5").waitFor();
     assert.match(await page.getByTestId("logs-open").innerText(), /clam. is not committed\s+Stored on 1 of 5/);
@@ -219,15 +219,31 @@ export function front({ open, home, browser }) {
         for (let step = 0; step < steps; step += 1) {
           await ahead(page, 4_000);
           await Promise.all([legible(page, button), uncovered(page, button)]);
-          for (const text of await page.locator("#messages .says").allTextContents()) carried.add(text);
+          for (const text of await page.locator("#stage .says").allTextContents()) carried.add(text);
         }
         await inSight(page, [...ACTIONS, ...otters(5), "headline"]);
       }
-      const missing = ["Vote for me", "\u2713 My vote", "crab", "\u2713 crab"].filter((text) => !carried.has(text));
+      const vote = width < 860 ? "\u2713 My vote" : "\u2713 I voted for 4";
+      const missing = ["Vote for me", vote, "crab", "\u2713 crab"].filter((text) => !carried.has(text));
       assert.deepEqual(missing, []);
       await page.context().close();
     });
   }
+
+  test("the split vote shows who voted for whom, and the winner keeps its tally", async () => {
+    const page = await visit({ reducedMotion: "reduce" });
+    const go = (place) => page.evaluate((place) => { location.hash = `#/learn/split-vote/${place}`; }, place);
+    const tallies = () => page.getByTestId("tally").evaluateAll((all) => all.map((tally) => tally.dataset.votes).join());
+    await go("1?after=tie");
+    for (const vote of ["vote-3-1", "vote-4-2"]) await page.getByTestId(vote).waitFor();
+    assert.deepEqual(await page.locator("#stage .says").allTextContents(), ["\u2713 I voted for 1", "\u2713 I voted for 2"]);
+    assert.equal(await tallies(), "2,2");
+    assert.equal(await page.locator("#stage :is(.disk, .slate)").count(), 0);
+    await go("3?after=resolved");
+    await until(tallies, (votes) => votes === "3", "the winner's tally");
+    assert.equal(await page.locator("#stage .says").count(), 0);
+    await page.context().close();
+  });
 
   test("a finger drags an otter and cuts a link", async () => {
     const page = await visit({ width: 390, height: 664, hasTouch: true, isMobile: true, reducedMotion: "reduce" });

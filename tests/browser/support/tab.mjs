@@ -134,7 +134,7 @@ export function uncovered(page, where) {
     const boxes = (selector) => [...document.querySelectorAll(selector)].map((it) => [it, it.getBoundingClientRect()]);
     // A text's box has some air around its letters.
     const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 2 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 3;
-    const messages = boxes("#messages .msg path");
+    const messages = boxes("#messages .msg path, .speech path");
     const isCovered = ([text, box]) => messages.some(([path, it]) => path.parentNode !== text.parentNode && meet(it, box));
     return boxes("#stage text").filter(isCovered).map(([text]) => text.textContent);
   };

@@ -2,6 +2,7 @@
 //! stage, and a unit is a pixel at the sizes that the page is designed for.
 
 pub mod geometry;
+mod route;
 pub mod space;
 pub mod text;
 pub mod tree;
@@ -23,7 +24,6 @@ const BELOW: f64 = 76.0;
 const REACH: f64 = 48.0;
 /// The distance of each direction of a link from the line between its nodes.
 const ASIDE: f64 = 4.5;
-pub const BUBBLE: Point = at(156.0, 66.0);
 /// How many clients without a card have room on each shore.
 const SEATS: usize = 12;
 
@@ -51,7 +51,7 @@ impl Aspect {
         }
     }
 
-    const fn is_phone(self) -> bool {
+    pub(crate) const fn is_phone(self) -> bool {
         matches!(self, Self::Tall | Self::Short)
     }
 
@@ -228,17 +228,34 @@ impl Layout {
         self.aspect.is_phone() && others.any(|it| passes_behind(a, b, it.1, 0.0))
     }
 
-    /// The middle of a speech bubble below or above an otter, if there is room for one.
-    pub fn bubble(&self, id: NodeId) -> Option<Point> {
-        let is_free = |spot: &Point| {
-            let mut otters = self.nodes.iter().map(|(_, otter)| otter.plus(0.0, -12.0));
-            spot.y.abs() + BUBBLE.y / 2.0 + 20.0 < self.size.y / 2.0
-                && !otters.any(|otter| overlap((*spot, BUBBLE), (otter, CELL)))
-        };
-        let sides = [0.0, -34.0, 34.0];
-        let spots = [110.0, -132.0].map(|y| sides.map(|x| self.node(id).plus(x, y)));
-        let found = spots.into_iter().flatten().find(is_free);
-        found.filter(|_| self.aspect == Aspect::Wide)
+    /// The rectangles that an otter fills, each as its middle and size: the head with its crown or
+    /// tally, the name tag, and three for the round body.
+    pub(crate) fn silhouette(&self, id: NodeId) -> [(Point, Point); 5] {
+        let spot = self.node(id);
+        let tag = self.aspect.pick([124.0, 124.0, 34.0, 34.0]);
+        [
+            (spot.plus(0.0, -58.0), at(66.0, 66.0)),
+            (spot.plus(0.0, 54.0), at(tag, 24.0)),
+            (spot, at(100.0, 50.0)),
+            (spot, at(86.0, 80.0)),
+            (spot, at(54.0, 100.0)),
+        ]
+    }
+
+    /// The middle of a dead otter's button, seen from its own. On a phone, only its belly is free.
+    pub const fn restart_button(&self) -> Point {
+        if self.aspect.is_phone() {
+            at(0.0, -2.0)
+        } else {
+            at(66.0, -62.0)
+        }
+    }
+
+    /// The middle and the size of the caption above an island, whose text has grown by a factor.
+    pub(crate) fn caption(&self, island: &Island, growth: f64) -> (Point, Point) {
+        let height = self.aspect.pick([50.0, 28.0, 28.0, 24.0]) * growth;
+        let middle = island.middle.plus(0.0, -(island.size.y + height) / 2.0);
+        (middle, at(260.0 * growth, height))
     }
 
     /// The shore that is closer to a node: 0 is the left or upper one.
@@ -302,7 +319,8 @@ fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Poin
             at(0.0, 0.0),
             at(aspect.pick([380.0, 300.0, 220.0, 220.0]), 0.0),
         ],
-        (3, true) => circle(3, at(100.0, 96.0), false),
+        // The top one leans away from the shore, so that a client's line reaches all three.
+        (3, true) => vec![at(150.0, 0.0), at(174.0, ROW), at(0.0, ROW)],
         (_, true) => circle(
             count,
             at(if aspect == Aspect::Wide { 150.0 } else { 130.0 }, 100.0),

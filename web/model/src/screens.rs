@@ -2,7 +2,8 @@
 //!
 //! The core reads only steps, and links name only steps. So screens are comments in a lesson's file: `#: NAME`
 //! begins one, and the `do` lines below it are its task. A step without such lines is one screen with the step's name.
-//! After the name, `logs` shows the nodes' logs, `slow` keeps time from speeding up, and `brisk` keeps it from crawling.
+//! After the name, `logs` shows the nodes' logs and `disks` their busy disks. `slow` keeps time
+//! from speeding up, and `brisk` keeps it from crawling.
 
 use core::ops::{Range, RangeInclusive};
 
@@ -21,6 +22,7 @@ pub struct Screen {
     /// The deeds of the step that are this screen's task.
     pub deeds: Range<usize>,
     pub shows_logs: bool,
+    pub(crate) shows_disks: bool,
     /// The limits of the automatic speed.
     pub speeds: RangeInclusive<i32>,
 }
@@ -37,6 +39,7 @@ impl Screen {
             name,
             deeds: start..start,
             shows_logs: has("logs"),
+            shows_disks: has("disks"),
             speeds: lowest..=highest,
         }
     }

@@ -9,7 +9,7 @@ use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::sim::{End, FlightId};
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Aspect;
-use otterkeeper_web_model::layout::geometry::{Point, at, between};
+use otterkeeper_web_model::layout::geometry::{Point, along, at};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Parcel, Room, SMALL_TEXT, Ui, ended, is_up};
 use otterkeeper_web_model::view_state::Selection;
@@ -144,14 +144,14 @@ impl Painter {
         let way = (!lost.is_empty()).then(|| model.ways());
         for event in lost {
             if let Some((flight, Some(at_per_mille))) = ended(&event)
-                && let Some((a, b)) = way.as_ref().and_then(|way| way(&flight))
+                && let Some(way) = way.as_ref().and_then(|way| way(&flight))
             {
                 // On a cut link the simulator drops a message at its sender, and the stage has it sink at the link's end.
                 let part = match (flight.from, flight.to) {
                     (End::Node(from), End::Node(to)) if !is_up(model.cluster(), from, to) => 1.0,
                     _ => f64::from(at_per_mille) / 1_000.0,
                 };
-                self.burst(between(a, b, part), now);
+                self.burst(along(way, part), now);
             }
         }
         timers(model);

@@ -1,7 +1,7 @@
 //! The stage: a headline above the picture of the raft or of the tree. The frame loop draws messages, bursts and timer arcs
 //! into the elements that stay empty here.
 
-mod bubble;
+mod election;
 mod guests;
 mod links;
 pub(crate) mod menu;
@@ -56,8 +56,9 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     let listeners = (!model.is_real()).then(|| pointer::listeners(handle, &layout, &grip));
     let [down, moved, up] = listeners.map_or([None, None, None], |all| all.map(Some));
     let growth = model.stage.text_growth(layout.size);
+    let winner = model.winner();
     let otters = layout.nodes.iter().map(|(id, spot)| {
-        html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot, model.stage.is_small(&layout)) /> }
+        html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot, winner) /> }
     });
     html! {
         <svg class="stage raft" id="stage" viewBox={view_box(layout.size)} style={least_text(growth)} role="group" aria-label={model.words.get("stage")}
@@ -66,8 +67,9 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
             <g class={classes!("links", (model.look() == Some("links")).then_some("all-drawn"))}>{ links::links(handle, &model, &layout) }</g>
             { guests::guests(handle, &model, &layout) }
             <g class="nodes">{ for otters }</g>
-            { for bubble::bubble(&model, &layout) }
+            { election::arrows(&model, &layout) }
             { messages(handle, &model) }
+            { election::speech(&model) }
             { ghosts(&model, &layout) }
             <path class="stroke" id="stroke" d="" />
         </svg>

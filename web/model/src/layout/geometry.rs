@@ -55,11 +55,34 @@ pub fn between(a: Point, b: Point, part: f64) -> Point {
     }
 }
 
+/// The control points of a cubic curve.
+pub type Curve = [Point; 4];
+
+/// The curve that is a straight line, and is travelled at an even speed.
+pub fn straight(a: Point, b: Point) -> Curve {
+    [a, between(a, b, 1.0 / 3.0), between(a, b, 2.0 / 3.0), b]
+}
+
+/// The SVG path of a curve.
+pub fn curve(points: Curve) -> String {
+    let [from, a, b, to] = points.map(Point::pair);
+    format!("M{from}C{a} {b} {to}")
+}
+
 /// The point `part` of the way along a cubic curve.
-pub fn along([a, b, c, d]: [Point; 4], part: f64) -> Point {
-    let step = |from, to| between(from, to, part);
-    let middle = step(b, c);
-    step(step(step(a, b), middle), step(middle, step(c, d)))
+pub fn along(way: Curve, part: f64) -> Point {
+    blossom(way, [part; 3])
+}
+
+/// The piece of a curve between two parts of the way.
+pub(crate) fn section(way: Curve, from: f64, to: f64) -> Curve {
+    [[from; 3], [from, from, to], [from, to, to], [to; 3]].map(|parts| blossom(way, parts))
+}
+
+/// De Casteljau's algorithm, with a parameter for each of its three rounds.
+fn blossom([a, b, c, d]: Curve, [first, second, third]: [f64; 3]) -> Point {
+    let [a, b, c] = [(a, b), (b, c), (c, d)].map(|(from, to)| between(from, to, first));
+    between(between(a, b, second), between(b, c, second), third)
 }
 
 /// Whether two rectangles overlap. Each is given by its middle and its size.

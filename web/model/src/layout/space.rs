@@ -2,7 +2,7 @@
 
 use core::f64::consts::TAU;
 
-use super::geometry::{Point, at, between, overlap};
+use super::geometry::{Curve, Point, along, at, overlap};
 use super::text::columns_of;
 
 pub struct Space {
@@ -23,14 +23,16 @@ impl Space {
         self.taken.push((middle, size));
     }
 
-    /// Reserves the first of these spots at which a label of this size covers nothing.
+    /// Whether a label of this size is on the stage, and covers nothing.
+    pub fn is_free(&self, spot: Point, size: Point) -> bool {
+        2.0 * spot.x.abs() + size.x <= self.size.x
+            && 2.0 * spot.y.abs() + size.y <= self.size.y
+            && !self.taken.iter().any(|taken| overlap((spot, size), *taken))
+    }
+
+    /// Reserves the first of these spots that is free for a label of this size.
     pub fn claim(&mut self, spots: impl IntoIterator<Item = Point>, size: Point) -> Option<Point> {
-        let is_free = |spot: &Point| {
-            2.0 * spot.x.abs() + size.x <= self.size.x
-                && 2.0 * spot.y.abs() + size.y <= self.size.y
-                && !self.taken.iter().any(|it| overlap((*spot, size), *it))
-        };
-        let spot = spots.into_iter().find(is_free)?;
+        let spot = spots.into_iter().find(|spot| self.is_free(*spot, size))?;
         self.reserve(spot, size.plus(4.0, 4.0));
         Some(spot)
     }
@@ -46,17 +48,36 @@ pub fn pill(text: &str, growth: f64) -> Point {
 }
 
 /// Spots for something that has come `part` of a way, the best first: on the way, then beside it.
-pub fn near(from: Point, to: Point, part: f64) -> impl Iterator<Item = Point> {
+pub fn near(way: Curve, part: f64) -> impl Iterator<Item = Point> {
     let shifts = (0..25).flat_map(|step| [1.0, -1.0].map(|sign| sign * f64::from(step) / 25.0));
     let parts = shifts
         .map(move |shift| part + shift)
         .filter(|part| (0.0..=1.0).contains(part));
-    let middle = between(from, to, part.clamp(0.35, 0.65));
+    let middle = along(way, part.clamp(0.35, 0.65));
     let around = (1..=16).flat_map(move |ring| {
         (0..24).map(move |step| {
             let (sin, cos) = (TAU * f64::from(step) / 24.0).sin_cos();
             middle.plus(cos * f64::from(ring * 8), sin * f64::from(ring * 8))
         })
     });
-    parts.map(move |part| between(from, to, part)).chain(around)
+    parts.map(move |part| along(way, part)).chain(around)
+}
+
+/// Spots at which a label of this size is next to a circle: the closest first, and of those the
+/// highest beside it.
+pub fn beside(middle: Point, radius: f64, size: Point) -> impl Iterator<Item = Point> {
+    let angles = [
+        -30.0_f64, -45.0, -15.0, 0.0, -60.0, 15.0, 30.0, -75.0, 45.0, -90.0, 60.0, 90.0,
+    ];
+    // The outer side of the stage has more room, and fewer neighbours to be mistaken for.
+    let outward = if middle.x < -1.0 { -1.0 } else { 1.0 };
+    let spot = move |gap: f64, angle: f64, side: f64| {
+        let (sin, cos) = angle.to_radians().sin_cos();
+        let x = cos * (radius + gap) + (2.0 * cos).min(1.0) * size.x / 2.0;
+        middle.plus(side * x, sin * (radius + gap + size.y / 2.0))
+    };
+    [0.0, 10.0, 20.0, 32.0].into_iter().flat_map(move |gap| {
+        let at_angle = move |angle| [outward, -outward].map(|side| spot(gap, angle, side));
+        angles.into_iter().flat_map(at_angle)
+    })
 }

@@ -10,18 +10,6 @@ pub fn columns_of(text: &str) -> usize {
     text.chars().map(width).sum()
 }
 
-/// A text in lines of at most so many columns, broken between words.
-pub fn wrapped(text: &str, columns: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if columns_of(line) + columns_of(word) < columns => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
-}
-
 /// At most so many columns of a text.
 pub fn clipped(text: &str, columns: usize) -> String {
     if columns_of(text) <= columns {
@@ -38,11 +26,6 @@ pub fn clipped(text: &str, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn lines_break_between_words() {
-        assert_eq!(wrapped("an old sea otter", 6), ["an old", "sea", "otter"]);
-    }
 
     #[test]
     fn a_text_that_is_cut_says_so() {

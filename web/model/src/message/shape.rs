@@ -70,25 +70,26 @@ pub fn term_class(term: u64) -> String {
     format!("t{}", term % 8)
 }
 
-/// The outline of a label of this size around the origin, with a tip in the direction of its way.
-pub fn pointing(size: Point, direction: Point) -> String {
-    let (origin, radius) = (Point::default(), size.y / 2.0);
-    let (half, unit) = (size.x / 2.0 - radius, origin.towards(direction, 1.0));
-    let point = |ahead: f64, aside: f64| {
-        let x = (unit.x * 4.0).clamp(-1.0, 1.0) * half;
-        at(
-            x + unit.x * ahead - unit.y * aside,
-            unit.y * ahead + unit.x * aside,
-        )
-        .pair()
-    };
+/// The outline of a label of this size around the origin.
+pub(crate) fn rounded(size: Point) -> String {
+    let radius = size.y / 2.0;
+    let half = size.x / 2.0 - radius;
     let arc = format!("a{radius:.1} {radius:.1} 0 0 1 0");
     format!(
-        "M{}H{half:.1}{arc} {height:.1}H-{half:.1}{arc} -{height:.1}ZM{}L{} {}Z",
+        "M{}H{half:.1}{arc} {height:.1}H-{half:.1}{arc} -{height:.1}Z",
         at(-half, -radius).pair(),
-        point(radius - 4.0, -7.0),
-        point(radius + 5.0, 0.0),
-        point(radius - 4.0, 7.0),
         height = size.y,
     )
+}
+
+/// The same with a tail towards its speaker.
+pub(crate) fn spoken(size: Point, speaker: Point) -> String {
+    let radius = size.y / 2.0;
+    let half = size.x / 2.0 - radius;
+    let root = at(speaker.x.clamp(-half, half), 0.0);
+    let step = root.towards(speaker, 6.0);
+    let (x, y) = (root.y - step.y, step.x - root.x);
+    let tip = root.towards(speaker, radius + 11.0);
+    let corners = [root.plus(-x, -y), tip, root.plus(x, y)].map(Point::pair);
+    format!("{}M{}Z", rounded(size), corners.join(" "))
 }

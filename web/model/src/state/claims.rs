@@ -12,4 +12,6 @@ pub(super) mod islands;
 pub(super) mod label;
 pub(super) mod log_table;
 pub(super) mod messages;
+pub(super) mod speech;
 pub(super) mod threads;
+pub(super) mod votes;

@@ -468,8 +468,7 @@ fn only_all_panels_name_a_pre_candidate() {
     for is_named in [false, true] {
         let roles = Vec::from_iter(model.sim().nodes().map(|id| model.role_key(id)));
         assert_eq!(roles.contains(&"role-pre-candidate"), is_named);
-        let has_label = model.parcels().iter().any(|it| !it.text.is_empty());
-        assert_eq!(has_label, is_named);
+        assert_eq!(model.speech().is_empty(), !is_named);
         model.update(Ui::ToggleMore);
     }
 }
@@ -492,22 +491,4 @@ fn a_split_stops_at_two_leaders_at_any_pace_and_after_a_link_or_a_rewind() {
         model.update(Travel::Scrub(split + Span(1)));
         assert_eq!(stop(&mut model), climax);
     }
-}
-
-#[test]
-fn no_label_in_flight_covers_a_face_or_a_tally() {
-    let mut model = Model::first_screen(NODES, SEED);
-    model.update(Intervene::KillLeader);
-    let mut labels = 0;
-    while model.leader().is_none() {
-        model.frame(50.0);
-        for parcel in model.parcels().iter().filter(|it| !it.text.is_empty()) {
-            labels += 1;
-            for (_, otter) in &model.layout().nodes {
-                let (x, y) = (parcel.spot.x - otter.x, parcel.spot.y - otter.y);
-                assert!(x.abs() > 60.0 || !(-98.0..-22.0).contains(&y), "{x} {y}");
-            }
-        }
-    }
-    assert!(labels > 100, "{labels}");
 }

@@ -58,20 +58,26 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
     let head = html! {
         <thead><tr>
             <th>{ words.get("log-index") }</th>
-            { for table.columns.iter().map(|it| html! { <th scope="col">{ it.heading() }</th> }) }
+            { for table.columns.iter().map(heading) }
             { for (table.discarded > 0).then(|| html! { <th scope="col" colspan={table.discarded.to_string()}>{ words.get("log-discarded") }</th> }) }
         </tr></thead>
     };
     let toggle = has_tools.then(|| html! {
         <button class="link" data-testid="all-entries" onclick={props.handle.on(Ui::ToggleEntries)}>{ words.get(if model.ui.all_entries { "logs-writes" } else { "logs-all" }) }</button>
     });
-    let has_narrow = table.is_roomy && table.columns.iter().any(|it| !it.is_labelled);
-    let narrow = has_narrow.then(|| html! { <span>{ words.get("logs-narrow") }</span> });
     html! {
         <section id="logs" class={classes!("logs", "brief", table.is_roomy.then_some("roomy"))} aria-label={words.get("logs")}>
-            <h2>{ words.get("logs") }{ for legend }{ for narrow }{ for toggle }</h2>
+            <h2>{ words.get("logs") }{ for legend }{ for toggle }</h2>
             <table>{ head }<tbody>{ for rows }</tbody></table>
         </section>
+    }
+}
+
+fn heading(column: &Column) -> Html {
+    if column.is_sliver {
+        html! { <th scope="col" class="sliver"><span class="sr">{ column.heading() }</span></th> }
+    } else {
+        html! { <th scope="col">{ column.heading() }</th> }
     }
 }
 
@@ -82,6 +88,7 @@ fn Row(props: &RowProps) -> Html {
     // elements is much cheaper.
     let cells = row.cells.iter().enumerate().map(|(place, it)| {
         let width = match props.columns.get(place) {
+            Some(column) if column.is_sliver => "narrow sliver",
             Some(column) if column.first < column.last => "narrow folded",
             Some(column) if !column.is_labelled => "narrow",
             _ => "labelled",

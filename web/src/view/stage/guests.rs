@@ -1,7 +1,7 @@
 //! The clients on the shores of the Raft stage: a card with the last call for those that have room, a diamond for the others.
 
 use otterkeeper_web_model::i18n::{Word, Words};
-use otterkeeper_web_model::layout::geometry::{Point, at, line};
+use otterkeeper_web_model::layout::geometry::{Point, at, curve};
 use otterkeeper_web_model::layout::{Aspect, Layout};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{CallReport, Client, Guest, Model, Outcome, Ui};
@@ -19,7 +19,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
             (!has_card).then_some("thin"),
             (!guest.is_attached).then_some("loose")
         );
-        html! { <path key={guest.id.0} {class} d={line(*spot, layout.node(guest.home))} /> }
+        html! { <path key={guest.id.0} {class} d={curve(layout.thread(*spot, *has_card, guest.home))} /> }
     });
     let marks = seating.seated.iter().map(|(guest, spot, has_card)| {
         let name = sentence::client_name(guest.id);

@@ -9,7 +9,7 @@ use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::message::shape::{self, Shape};
 use otterkeeper_web_model::sentence::role_name;
-use otterkeeper_web_model::state::{Intervene, Model, Ui};
+use otterkeeper_web_model::state::{Intervene, Model, Tally, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
@@ -39,8 +39,9 @@ pub(super) struct OtterProps {
     commit: u64,
     applied: u64,
     held: Option<String>,
-    /// For each voter of the election under way, whether it has granted its vote.
-    ballots: Vec<bool>,
+    /// Whether all panels are open, where an otter also shows that it has no value.
+    is_detailed: bool,
+    tally: Option<Tally>,
     /// Whether its disk is stalled, if the disk is stalled or busy.
     disk: Option<bool>,
     /// The messages that wait for the disk.
@@ -51,10 +52,11 @@ pub(super) struct OtterProps {
     is_dragged: bool,
     /// Whether the picture is so small that the labels, which do not shrink, have to be shorter.
     is_small: bool,
-    /// On a phone, a name tag would cover the next otter's tally, so the body bears number and term.
+    /// On a phone, a name tag would cover the next otter's tally, so it has only the number.
     has_tag: bool,
     has_timer: bool,
-    can_restart: bool,
+    /// Where its button is, if it can be restarted.
+    restart: Option<Point>,
     /// The value that the visitor has chosen to see for all nodes.
     said: Option<String>,
     lang: Lang,
@@ -66,16 +68,14 @@ impl OtterProps {
         model: &Model,
         id: NodeId,
         spot: Point,
-        is_small: bool,
+        winner: Option<NodeId>,
     ) -> Self {
-        let cluster = model.cluster();
+        let (cluster, layout) = (model.cluster(), model.layout());
         let (member, disk) = (cluster.member(id), cluster.disk(id));
-        let votes = cluster.votes(id).into_iter();
-        let mut ballots: Vec<bool> = votes.map(|(_, granted)| granted).collect();
-        ballots.sort_unstable_by_key(|granted| !granted);
         let withheld = cluster.withheld(id);
         let waiting: Vec<Shape> = withheld
             .iter()
+            .filter(|_| model.ui.more)
             .map(|it| shape::of_raft(&it.message))
             .collect();
         let is_real = model.is_real();
@@ -93,7 +93,8 @@ impl OtterProps {
                 value(model, id, key)?
             ))
         });
-        let busy = disk.filter(|it| it.frozen || 0 < it.waiting || !waiting.is_empty());
+        let busy = disk.filter(|disk| disk.frozen || disk.waiting > 0 || !withheld.is_empty());
+        let busy = busy.filter(|_| model.shows_disk(id));
         let stored_term = disk.map_or(0, |disk| disk.vote.term.0);
         Self {
             handle: handle.clone(),
@@ -111,7 +112,8 @@ impl OtterProps {
                 true => member.map(|member| format!("#{}", member.commit)),
                 false => model.held_by(id),
             },
-            ballots,
+            is_detailed: model.ui.more,
+            tally: model.tally(id, winner),
             disk: busy.map(|disk| disk.frozen),
             waiting,
             is_selected: model.focus.is_selected(id),
@@ -121,10 +123,11 @@ impl OtterProps {
                 .as_ref()
                 .is_some_and(|it| it.moment == Some(id)),
             is_dragged: model.stage.moved.of(id.0) != (0.0, 0.0),
-            is_small,
-            has_tag: model.layout().aspect.pick([true, true, false, false]),
+            is_small: model.stage.is_small(&layout),
+            has_tag: layout.aspect.pick([true, true, false, false]),
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
-            can_restart: member.is_none() && !is_watched && model.course.attempt.is_none(),
+            restart: (member.is_none() && !is_watched && model.course.attempt.is_none())
+                .then(|| layout.restart_button()),
             said,
             lang: model.words.lang,
         }
@@ -191,7 +194,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
             </g>
             { labels(words, otter) }
             // With one child more, Yew would reuse the focused group for another.
-            <g>{ for otter.can_restart.then(|| restart(words, otter)) }</g>
+            <g>{ for otter.restart.map(|spot| restart(words, otter, spot)) }</g>
         </g>
     }
 }
@@ -226,12 +229,14 @@ pub(crate) fn head(form: &str, is_outdated: bool) -> Html {
 /// What is written on and around the otter. Its own label says all of this to screen readers.
 fn labels(words: &Words, otter: &OtterProps) -> Html {
     let held = match otter.held.as_deref() {
-        None => text("held none", at(0.0, 3.0), "\u{2013}"),
+        None => (otter.is_detailed).then(|| text("held none", at(0.0, 3.0), "\u{2013}")),
         Some(value) if value.len() <= 5 || otter.is_small => {
-            text("held", at(0.0, 4.0), clipped(value, 5))
+            Some(text("held", at(0.0, 4.0), clipped(value, 5)))
         }
-        Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
+        Some(value) => Some(text("held long", at(0.0, 2.0), clipped(value, 8))),
     };
+    let held = held
+        .map(|held| html! { <>{ plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }</> });
     let role = otter.role;
     let state = (otter.form != "down").then(|| match otter.is_small || !otter.has_tag {
         true => format!("t{}", otter.term),
@@ -242,28 +247,40 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
     let tag = if otter.has_tag {
         let name = html! { <><tspan class="strong">{ words.with("otter-name", &args![node = otter.id.0]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
         html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
-    } else {
+    } else if otter.is_detailed {
         let term = state.map(|it| format!(" \u{b7} {it}")).unwrap_or_default();
         text("role", at(0.0, 46.0), format!("{}{term}", otter.id))
+    } else {
+        html! { <>{ plate("plate", at(0.0, 52.0), at(34.0, 26.0), 13) }{ text("tag-text strong", at(0.0, 52.0), otter.id.to_string()) }</> }
     };
-    let middle = (otter.ballots.len() as f64 - 1.0) / 2.0;
-    let ballots = otter.ballots.iter().enumerate().map(|(place, got)| {
-        html! { <circle key={place} class={classes!("ballot", got.then_some("got"))} cx={format!("{:.0}", (place as f64 - middle) * 13.0)} cy="-83" r="4.500" /> }
-    });
     html! {
         <g class="labels" aria-hidden="true">
-            { plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }
+            <g>{ for held }</g>
             <path class="paws" d="M-35-16.500l4 3M35-16.500l-4 3" />
             { text("role", at(0.0, 30.0), role.unwrap_or_default()) }
             { tag }
-            <g>{ for ballots }</g>
+            <g>{ for otter.tally.map(|votes| tally(votes, otter.form == "leader")) }</g>
             { disk(otter) }
             { for otter.said.clone().map(|said| text("said", at(0.0, 81.0), said)) }
         </g>
     }
 }
 
-fn restart(words: &Words, otter: &OtterProps) -> Html {
+/// A dot for each voter above the head. A winner's crown parts its votes from the others.
+fn tally(Tally { votes, voters }: Tally, has_crown: bool) -> Html {
+    let dots = (0..voters).map(|place| {
+        let is_cast = place < votes;
+        let x = if has_crown {
+            (place as f64 - votes as f64 + 0.5) * 13.0 + if is_cast { -20.0 } else { 20.0 }
+        } else {
+            (place as f64 - (voters as f64 - 1.0) / 2.0) * 13.0
+        };
+        html! { <circle class={classes!("ballot", is_cast.then_some("got"))} cx={format!("{x:.0}")} cy="-83" r="4.500" /> }
+    });
+    html! { <g data-testid="tally" data-votes={votes.to_string()}>{ for dots }</g> }
+}
+
+fn restart(words: &Words, otter: &OtterProps, spot: Point) -> Html {
     let (handle, id) = (otter.handle.clone(), otter.id);
     let onclick = Callback::from(move |_: MouseEvent| {
         handle.act(Ui::Select(Some(Selection::Node(id))));
@@ -272,7 +289,7 @@ fn restart(words: &Words, otter: &OtterProps) -> Html {
     // The keyboard has the same in the menu.
     html! {
         <g class="restart" data-testid="restart" role="button" {onclick}>
-            { plate("plate", at(66.0, -62.0), at(76.0, 30.0), 15) }{ text("mid", at(66.0, -57.0), words.get("tool-restart")) }
+            { plate("plate", spot, at(76.0, 30.0), 15) }{ text("mid", spot.plus(0.0, 5.0), words.get("tool-restart")) }
         </g>
     }
 }

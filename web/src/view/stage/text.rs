@@ -1,7 +1,7 @@
 //! SVG text and its rounded backgrounds.
 
 use otterkeeper_web_model::layout::geometry::Point;
-pub(super) use otterkeeper_web_model::layout::text::{clipped, wrapped};
+pub(super) use otterkeeper_web_model::layout::text::clipped;
 use yew::prelude::*;
 
 pub(super) fn text(class: &'static str, spot: Point, text: impl Into<Html>) -> Html {

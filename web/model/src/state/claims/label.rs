@@ -1,4 +1,4 @@
-//! What a message says on the stage. Heartbeats and bookkeeping say nothing, and stay small.
+//! What a message carries on the stage. Heartbeats and bookkeeping have no label, and stay small.
 
 use otterkeeper_sim::base::id::Term;
 use otterkeeper_sim::raft::message::{Entry, Message as Raft};
@@ -66,7 +66,7 @@ pub(crate) fn request_of<'a>(model: &'a Model, flight: &'a Packet) -> Option<&'a
 }
 
 fn of_raft(model: &Model, from: End, message: &Raft) -> Option<(String, Option<Term>)> {
-    let key = match message {
+    match message {
         Raft::Append { entries, .. } => {
             let mut writes = entries
                 .iter()
@@ -76,26 +76,19 @@ fn of_raft(model: &Model, from: End, message: &Raft) -> Option<(String, Option<T
                 0 => first,
                 more => format!("{first} +{more}"),
             };
-            return Some((text, Some(term)));
+            Some((text, Some(term)))
         }
         Raft::Appended { matched, .. } => {
             let End::Node(node) = from else { return None };
             let entry = model.entry(node, *matched)?;
             let value = of_entry(model, entry)?;
-            return Some((format!("{YES} {value}"), Some(entry.id.term)));
+            Some((format!("{YES} {value}"), Some(entry.id.term)))
         }
-        Raft::PreVote { .. } | Raft::PreVoteReply { .. } if !model.shows_pre_vote() => return None,
-        Raft::PreVote { .. } => "says-pre-vote",
-        Raft::PreVoteReply { granted: true, .. } => "says-could-win",
-        Raft::Vote { .. } => "says-vote",
-        Raft::VoteReply { granted: true, .. } => "says-granted",
-        Raft::PreVoteReply { .. } | Raft::VoteReply { .. } => "says-no",
-        Raft::Rejected { .. } => "says-mismatch",
-        Raft::SnapshotOffer { .. } | Raft::SnapshotPart { .. } => "legend-snapshot",
-        Raft::TimeoutNow { .. } => "says-take-over",
-        _ => return None,
-    };
-    Some((model.words.get(key), None))
+        Raft::SnapshotOffer { .. } | Raft::SnapshotPart { .. } => {
+            Some((model.words.get("legend-snapshot"), None))
+        }
+        _ => None,
+    }
 }
 
 /// An entry is named in flight if it is named in the logs.

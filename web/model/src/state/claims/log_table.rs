@@ -1,5 +1,6 @@
 //! The table of the logs, grouped by island. It starts at index 1 and has no holes: writes and
-//! conflicts are labelled, other entries are narrow, and a long run of those is folded.
+//! conflicts are labelled, other entries are narrow, and a long run of those is folded. Outside all
+//! panels, bookkeeping shrinks to slivers.
 
 use otterkeeper_sim::base::id::{Index, LogId, NodeId};
 use otterkeeper_sim::raft::message::{Entry, Payload};
@@ -16,6 +17,8 @@ const CAPTION: usize = 220;
 /// The widths of the margins with the nodes' names, and of a labelled entry: cramped, and roomy.
 const NAMES: [usize; 2] = [124, 224];
 const LABELLED: [usize; 2] = [62, 103];
+/// The width of a sliver, with its gap.
+const SLIVER: usize = 7;
 /// The longest run of narrow entries that is not folded, if there is room.
 const UNFOLDED: u64 = 6;
 
@@ -33,6 +36,8 @@ pub struct Column {
     pub first: u64,
     pub last: u64,
     pub is_labelled: bool,
+    /// Whether it has only bookkeeping, and so no heading either.
+    pub is_sliver: bool,
 }
 
 impl Column {
@@ -50,6 +55,7 @@ impl Column {
             first,
             last,
             is_labelled,
+            is_sliver: false,
         };
         let mut labelled = labelled.to_vec();
         labelled.sort_unstable();
@@ -175,12 +181,33 @@ impl Model {
             .filter(|index| Some(*index) != fork && entries(*index).any(|it| self.is_listed(it)));
         let wanted = listed.next().into_iter().chain(fork).chain(listed);
         let mut wanted = Vec::from_iter(wanted.take((room / labelled).max(2)));
-        let width = |it: &Column| {
-            let narrow = 13 + 8 * it.heading().chars().count();
-            if it.is_labelled { labelled } else { narrow }
+        let width = |column: &Column| {
+            if column.is_labelled {
+                labelled
+            } else if column.is_sliver {
+                SLIVER
+            } else {
+                13 + 8 * column.heading().chars().count()
+            }
+        };
+        let is_bookkeeping = |index| {
+            entries(index).next().is_some() && !entries(index).any(|entry| self.is_listed(entry))
+        };
+        // Reading all of a long fold would take too long.
+        let is_sliver = |column: &Column| {
+            !self.ui.more
+                && !column.is_labelled
+                && column.last - column.first < TAIL
+                && (column.first..=column.last).all(is_bookkeeping)
         };
         loop {
-            let [open, folded] = [UNFOLDED, 1].map(|it| Column::all(&wanted, last, it));
+            let [open, folded] = [UNFOLDED, 1].map(|unfolded| {
+                let mut columns = Column::all(&wanted, last, unfolded);
+                for column in &mut columns {
+                    column.is_sliver = is_sliver(column);
+                }
+                columns
+            });
             let fits = |columns: &[Column]| columns.iter().map(width).sum::<usize>() <= room;
             if fits(&open) {
                 return open;
@@ -231,4 +258,25 @@ impl Model {
 
 fn cell_of(entry: &Entry, fate: Fate) -> Cell {
     Cell::Entry(entry.id, command::label(entry), fate)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::state::{Model, NODES, SEED, Ui};
+
+    #[test]
+    fn the_first_log_is_one_write_between_slivers_except_among_all_panels() {
+        let mut model = Model::first_screen(NODES, SEED);
+        let columns = model.log_table().columns;
+        let wide = Vec::from_iter(columns.iter().filter(|column| !column.is_sliver));
+        assert!(columns.len() > 1 && wide.len() == 1 && wide[0].is_labelled);
+        model.update(Ui::ToggleMore);
+        assert!(
+            !model
+                .log_table()
+                .columns
+                .iter()
+                .any(|column| column.is_sliver)
+        );
+    }
 }

@@ -1,17 +1,17 @@
 //! The messages on the stage: what each looks like, and where it is. When time stops, they step
-//! aside so that they cover no label. While it runs, they drop their own label near a face.
+//! aside so that they cover no label. While it runs, they drop their own label near an otter.
 
 use litemap::LiteMap;
 use otterkeeper_sim::request::{Change, Request};
 use otterkeeper_sim::sim::{End, FlightId, Packet, PacketBody};
 
 use crate::command;
-use crate::layout::geometry::{Point, at, between, overlap};
+use crate::layout::geometry::{Curve, Point, along, at, straight};
 use crate::layout::space::{Space, near, pill};
-use crate::layout::{BUBBLE, Layout};
 use crate::message::shape;
-use crate::state::claims::label;
+use crate::state::claims::{label, speech};
 use crate::state::{Model, is_heartbeat};
+use crate::view_state::Selection;
 
 /// Beyond this many messages none has a label, and beyond the second limit those of one link and
 /// kind are drawn as one.
@@ -19,11 +19,9 @@ const LABELLED: usize = 32;
 const DRAWN: usize = 80;
 /// The room that a message without a label needs.
 const SMALL: Point = at(14.0, 14.0);
-/// An otter's head with its crown or its tally: the middle, seen from the otter's, and the size.
-const HEAD: (Point, Point) = (at(0.0, -58.0), at(60.0, 66.0));
 
-/// Gives the two ends of a message's way on the stage, unless the stage does not show it.
-pub type Ways<'a> = Box<dyn Fn(&Packet) -> Option<(Point, Point)> + 'a>;
+/// Gives a message's way on the stage, unless the stage does not show it.
+pub type Ways<'a> = Box<dyn Fn(&Packet) -> Option<Curve> + 'a>;
 
 pub struct Parcel {
     pub id: FlightId,
@@ -37,7 +35,15 @@ pub struct Parcel {
 impl Model {
     pub fn parcels(&self) -> Vec<Parcel> {
         let (cluster, way) = (self.cluster(), self.ways());
-        let is_hidden = |it: &Packet| self.ui.heartbeats_hidden && is_heartbeat(&it.cargo);
+        // Where time stops in an election, the lines and tallies tell how it stands.
+        let is_tallied = !self.playback.playing
+            && !self.ui.more
+            && (!self.votes_cast().is_empty() || self.winner().is_some());
+        let is_hidden = |flight: &Packet| {
+            let is_selected = self.focus.selection == Some(Selection::Message(flight.id));
+            self.ui.heartbeats_hidden && is_heartbeat(&flight.cargo)
+                || is_tallied && !is_selected && speech::is_about_votes(flight)
+        };
         let shown = cluster.packets().filter(|it| !is_hidden(it));
         let mut flights: Vec<_> = shown.filter_map(|it| Some((it, way(it)?))).collect();
         if flights.is_empty() {
@@ -53,33 +59,33 @@ impl Model {
         }
         let has_labels = flights.len() <= LABELLED && !(self.playback.playing && self.is_fast());
         let (growth, mut space) = self.room_for_messages();
-        let layout = (!self.shows_tree()).then(|| self.layout());
-        let covers_a_head = |spot, size| {
-            let mut otters = layout.iter().flat_map(|it| &it.nodes);
-            otters.any(|(_, it)| overlap((spot, size), (it.plus(HEAD.0.x, HEAD.0.y), HEAD.1)))
-        };
+        let steps_aside = self.shows_tree() || !self.playback.playing;
         let mut parcels = Vec::new();
-        for (flight, (from, to)) in flights {
+        for (flight, way) in flights {
             let count = bundles.remove(&bundle(flight));
             if is_crowded && count.is_none() {
                 continue;
             }
             let span = flight.arrives.since(flight.sent).0.max(1);
             let part = (cluster.now().since(flight.sent).0 as f64 / span as f64).min(1.0);
-            let mut place = |size| match &mut space {
-                Some(space) => space.claim(near(from, to, part), size),
-                None => Some(between(from, to, part)),
+            let here = along(way, part);
+            let mut place = |size| {
+                if steps_aside {
+                    space.claim(near(way, part), size)
+                } else {
+                    space.is_free(here, size).then_some(here)
+                }
             };
             let (id, shape) = (flight.id, shape::of(&flight.cargo));
             let label = has_labels.then(|| label::of(self, flight)).flatten();
             let labelled = label.and_then(|(text, term)| {
                 let size = pill(&text, growth);
-                let spot = place(size.plus(8.0, 8.0)).filter(|it| !covers_a_head(*it, size))?;
+                let spot = place(size.plus(2.0, 2.0))?;
                 let hue = term
                     .map(|term| shape::term_class(term.0))
                     .unwrap_or_default();
                 let class = format!("{} says {hue}", shape.class);
-                let outline = shape::pointing(size, at(to.x - from.x, to.y - from.y));
+                let outline = shape::rounded(size);
                 Some(Parcel {
                     id,
                     spot,
@@ -92,7 +98,7 @@ impl Model {
                 let count = count.filter(|count| *count > 1);
                 Parcel {
                     id,
-                    spot: place(SMALL).unwrap_or_else(|| between(from, to, part)),
+                    spot: place(SMALL).unwrap_or(here),
                     class: format!(
                         "{} {}",
                         shape.class,
@@ -115,14 +121,17 @@ impl Model {
         Box::new(move |flight| {
             let thread = |client, node| {
                 let (_, seat, has_card) = seated.iter().find(|(it, ..)| it.id == client)?;
-                let edge = f64::from(*has_card) * layout.aspect.pick([100.0, 0.0, 20.0, 20.0]);
-                let node = layout.node(node);
-                Some((seat.towards(node, edge), node.towards(*seat, 50.0)))
+                Some(layout.thread(*seat, *has_card, node))
             };
             match (flight.from, flight.to) {
-                (End::Node(from), End::Node(to)) => Some(layout.link(from, to)),
+                (End::Node(from), End::Node(to)) => {
+                    let (from, to) = layout.link(from, to);
+                    Some(straight(from, to))
+                }
                 (End::Client(client), End::Node(node)) => thread(client, node),
-                (End::Node(node), End::Client(client)) => thread(client, node).map(|(a, b)| (b, a)),
+                (End::Node(node), End::Client(client)) => {
+                    thread(client, node).map(|[a, b, c, d]| [d, c, b, a])
+                }
                 (End::Client(_), End::Client(_)) => None,
             }
         })
@@ -138,9 +147,9 @@ impl Model {
             let is_watch = matches!(flight.cargo, PacketBody::Watch { .. });
             let [znode, .., card] = layout.thread(&self.znode_of(flight)?, card, is_watch);
             Some(if flight.from == End::Client(id) {
-                (card, znode)
+                straight(card, znode)
             } else {
-                (znode, card)
+                straight(znode, card)
             })
         })
     }
@@ -161,51 +170,48 @@ impl Model {
         Some(op.path().to_owned())
     }
 
-    /// By what factor text has grown, and the free room: around the tree always, and on the raft
-    /// if time stands still.
-    fn room_for_messages(&self) -> (f64, Option<Space>) {
-        let is_still = !self.playback.playing;
+    /// By what factor text has grown, and the room that is free for labels.
+    fn room_for_messages(&self) -> (f64, Space) {
         if self.shows_tree() {
             let layout = self.tree_layout().0;
-            return (self.stage.text_growth(layout.size), Some(layout.space()));
+            return (self.stage.text_growth(layout.size), layout.space());
         }
-        let layout = self.layout();
-        let growth = self.stage.text_growth(layout.size);
-        (
-            growth,
-            is_still.then(|| self.space_on_raft(&layout, growth)),
-        )
+        let mut space = self.space_on_raft();
+        self.place_speech(&mut space);
+        (self.stage.text_growth(self.layout().size), space)
     }
 
-    fn space_on_raft(&self, layout: &Layout, growth: f64) -> Space {
+    pub(super) fn space_on_raft(&self) -> Space {
+        let layout = self.layout();
+        let growth = self.stage.text_growth(layout.size);
         let mut space = Space::new(layout.size);
         for (id, spot) in &layout.nodes {
-            // The head with its crown or its ballots, the value and the role, and the name tag.
-            space.reserve(spot.plus(HEAD.0.x, HEAD.0.y), HEAD.1);
-            space.reserve(spot.plus(0.0, -2.0), at(76.0, 40.0));
-            space.reserve(
-                spot.plus(0.0, 26.0),
-                at(104.0 * growth.min(1.3), 20.0 * growth),
-            );
-            space.reserve(spot.plus(0.0, 54.0), at(124.0, 24.0 * growth));
+            for (middle, size) in layout.silhouette(*id) {
+                space.reserve(middle, size);
+            }
+            // The role is wider than the body, and a winner's tally than the head.
+            let role = at(104.0 * growth.min(1.3), 20.0 * growth);
+            if !self.stage.is_small(&layout) || self.role_key(*id) != "role-follower" {
+                space.reserve(spot.plus(0.0, 26.0), role);
+            }
+            if self.leader() == Some(*id) {
+                space.reserve(spot.plus(0.0, -81.0), at(120.0, 14.0));
+            }
             if self.cluster().member(*id).is_none() {
-                space.reserve(spot.plus(66.0, -62.0), at(76.0 * growth, 30.0));
+                let button = layout.restart_button();
+                space.reserve(spot.plus(button.x, button.y), at(76.0 * growth, 30.0));
             }
             if self.panels.value_on_stage > 0 {
                 space.reserve(spot.plus(0.0, 77.0), at(150.0, 20.0 * growth));
             }
         }
         for island in layout.islands.iter().filter(|_| layout.is_split()) {
-            let height = layout.aspect.pick([50.0, 28.0, 28.0, 24.0]) * growth;
-            let above = island.middle.plus(0.0, -(island.size.y + height) / 2.0);
-            space.reserve(above, at(260.0 * growth, height));
+            let (middle, size) = layout.caption(island, growth);
+            space.reserve(middle, size);
         }
-        for (_, spot, has_card) in self.seating(layout).seated {
+        for (_, spot, has_card) in self.seating(&layout).seated {
             let card = at(192.0, layout.aspect.pick([156.0, 0.0, 40.0, 40.0]));
             space.reserve(spot, if has_card { card } else { at(26.0, 26.0) });
-        }
-        if let Some(spot) = self.old_leader().and_then(|id| layout.bubble(id)) {
-            space.reserve(spot, BUBBLE);
         }
         space
     }

@@ -78,6 +78,16 @@ impl StageState {
 }
 
 impl Model {
+    /// Whether the stage draws a node's disk while that is busy: among all panels, where a lesson
+    /// speaks of it, and once it has been stalled or slowed.
+    pub fn shows_disk(&self, id: NodeId) -> bool {
+        let usual = self.sim().settings().disk;
+        let (disk, lesson) = (self.cluster().disk(id), self.course.lesson.as_ref());
+        self.ui.more
+            || lesson.is_some_and(|progress| progress.screen().shows_disks)
+            || disk.is_some_and(|disk| disk.frozen || disk.profile != usual)
+    }
+
     /// The places on the Raft stage.
     pub fn layout(&self) -> Rc<Layout> {
         let inputs = (

@@ -25,6 +25,8 @@ fn picture(model: &Model) -> Vec<String> {
             .iter()
             .map(|it| format!("message {}", it.text)),
     );
+    let speech = model.speech().into_iter();
+    facts.extend(speech.map(|speech| format!("message {}", speech.text)));
     let table = model.log_table();
     for row in table
         .rows

@@ -1,6 +1,6 @@
 //! The bells on znodes, and the threads between znodes and clients with their knots.
 
-use otterkeeper_web_model::layout::geometry::along;
+use otterkeeper_web_model::layout::geometry::{along, curve};
 use otterkeeper_web_model::layout::tree::TreeLayout;
 use otterkeeper_web_model::state::{Model, Thread, Tie};
 use yew::prelude::*;
@@ -20,8 +20,7 @@ pub(super) fn line(thread: &Thread) -> Html {
         Tie::Notified => ("watching fired", "fired"),
     };
     let length = (thread.tie == Tie::Snapped).then_some("100");
-    let [from, a, b, to] = thread.way.map(|it| it.pair());
-    html! { <path {class} style={colour(thread.client)} data-testid={id} pathLength={length} d={format!("M{from}C{a} {b} {to}")} /> }
+    html! { <path {class} style={colour(thread.client)} data-testid={id} pathLength={length} d={curve(thread.way)} /> }
 }
 
 pub(super) fn mark(thread: &Thread) -> Html {
