@@ -116,12 +116,13 @@ pub fn client_hook(client: ClientId) -> String {
     }
 }
 
-/// Recipes store `client` and a number as the name of a client. The page shows its letter instead.
+/// Recipes store `client` and a number as the name of a client, and a claim adds `#` and a random
+/// mark. The page shows the client's letter instead.
 pub fn stored_name(data: &str) -> String {
     let id = data
         .trim_matches('"')
         .strip_prefix("client ")
-        .and_then(|id| id.parse().ok());
+        .and_then(|rest| rest.split('#').next()?.parse().ok());
     id.map_or_else(|| data.to_owned(), |id| client_name(ClientId(id)))
 }
 

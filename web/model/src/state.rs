@@ -472,7 +472,6 @@ impl Model {
         self.judged = Judged::default();
         self.sliders = initial_sliders(&self.run);
         self.stage.moved = Moved::default();
-        self.stage.boxes.take();
         self.leave_course();
         self.diagram.left_edge = None;
         self.ui.notice = None;

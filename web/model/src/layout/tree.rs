@@ -5,7 +5,7 @@ use otterkeeper_sim::service::tree::{Tree, Znode};
 
 use super::Aspect;
 use super::space::Space;
-use crate::layout::geometry::{Point, at};
+use crate::layout::geometry::{Curve, Point, at};
 
 /// How many levels are drawn.
 const DEPTH: usize = 4;
@@ -21,8 +21,6 @@ pub struct Box {
     pub middle: Point,
     /// The middle of its parent, which may be the raft.
     pub parent: Point,
-    /// Its position among its siblings.
-    slot: usize,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -40,13 +38,11 @@ pub struct TreeLayout {
 
 impl TreeLayout {
     /// The `deleted` znodes keep their places, unless that leaves a living one without room.
-    /// A directory in `places` always has room for that many children, and for no more. Those
-    /// stay where they were `before`.
+    /// A directory in `places` always has room for that many children, and for no more.
     pub fn new(
         tree: Option<&Tree>,
         deleted: &[Znode<'_>],
         places: &[(&str, usize)],
-        before: &[Box],
         cards: usize,
         aspect: Aspect,
     ) -> Self {
@@ -55,7 +51,6 @@ impl TreeLayout {
             is_tall,
             deleted,
             places,
-            before,
             boxes: Vec::new(),
             leaves: 0,
             rows: 0,
@@ -65,7 +60,7 @@ impl TreeLayout {
             walk.children(tree, "/", 0);
         }
         if !deleted.is_empty() && walk.boxes.iter().any(|one| one.path.is_empty()) {
-            return Self::new(tree, &[], places, before, cards, aspect);
+            return Self::new(tree, &[], places, cards, aspect);
         }
         let (mut boxes, leaves) = (walk.boxes, walk.leaves as f64);
         let lowest = walk.lowest;
@@ -78,7 +73,9 @@ impl TreeLayout {
             false => {
                 let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
                 let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
-                let size = at(width.max(least), (lowest + 250.0).max(460.0));
+                // A figure in a page has no height to spare.
+                let least_height = aspect.pick([460.0, 0.0, 0.0, 0.0]);
+                let size = at(width.max(least), (lowest + 250.0).max(least_height));
                 (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
             }
         };
@@ -124,7 +121,7 @@ impl TreeLayout {
     }
 
     /// The cubic curve from a znode to a card. A watch's begins at the corner that has the bell.
-    pub fn thread(&self, path: &str, card: Point, is_watch: bool) -> [Point; 4] {
+    pub fn thread(&self, path: &str, card: Point, is_watch: bool) -> Curve {
         let (half, aside) = (
             at(self.box_size.x / 2.0, self.box_size.y / 2.0),
             f64::from(is_watch) * 18.0,
@@ -208,7 +205,6 @@ struct Walk<'a> {
     is_tall: bool,
     deleted: &'a [Znode<'a>],
     places: &'a [(&'a str, usize)],
-    before: &'a [Box],
     boxes: Vec<Box>,
     leaves: usize,
     rows: usize,
@@ -233,16 +229,17 @@ impl Walk<'_> {
         children.extend(self.deleted.iter().filter(is_child).map(order));
         children.sort_unstable();
         let room = self.places.iter().find(|it| it.0 == path).map(|it| it.1);
-        let slots = room.map(|room| self.slots(&children, room));
+        // Each row more would shrink the whole picture on a phone.
+        let room = room.map(|room| if self.is_tall { room.min(3) } else { room });
         let mut placed = Vec::new();
-        for slot in 0..room.unwrap_or(children.len()) {
-            let Some(place) = slots.as_ref().map_or(Some(slot), |it| it[slot]) else {
+        for place in 0..room.unwrap_or(children.len()) {
+            let Some(&(.., child)) = children.get(place) else {
                 self.next_spot(depth);
                 self.leaves += 1;
                 continue;
             };
             let used = if self.is_tall { self.rows } else { self.leaves };
-            let (child, left) = (children[place].2, children.len() - place + unsorted);
+            let left = children.len() - place + unsorted;
             let is_last = room.map_or(place >= 4 || used >= 7, |room| place + 1 == room);
             let is_count = depth == DEPTH || left > 1 && is_last;
             let (path, name) = if is_count {
@@ -250,28 +247,12 @@ impl Walk<'_> {
             } else {
                 (child.to_owned(), short(split(child).1, depth))
             };
-            placed.push(self.place(tree, path, name, depth, slot));
+            placed.push(self.place(tree, path, name, depth));
             if is_count && room.is_none() {
                 break;
             }
         }
         placed
-    }
-
-    /// Which of the first children gets each of `room` slots: the one that had it, or a new one.
-    fn slots(&self, children: &[(Option<u64>, u64, &str)], room: usize) -> Vec<Option<usize>> {
-        let (mut slots, mut new) = (vec![None; room], Vec::new());
-        for (place, (.., path)) in children.iter().enumerate().take(room) {
-            let old = self.before.iter().find(|it| it.path == *path);
-            match old.and_then(|it| slots.get_mut(it.slot)) {
-                Some(slot) => *slot = Some(place),
-                None => new.push(place),
-            }
-        }
-        for (slot, place) in slots.iter_mut().filter(|it| it.is_none()).zip(new) {
-            *slot = Some(place);
-        }
-        slots
     }
 
     /// Takes the next row of the outline, or gives the place of the next leaf at this depth.
@@ -286,14 +267,7 @@ impl Walk<'_> {
         spot
     }
 
-    fn place(
-        &mut self,
-        tree: &Tree,
-        path: String,
-        name: String,
-        depth: usize,
-        slot: usize,
-    ) -> usize {
+    fn place(&mut self, tree: &Tree, path: String, name: String, depth: usize) -> usize {
         let index = self.boxes.len();
         let before = self.leaves;
         let mut middle = self.next_spot(depth);
@@ -302,7 +276,6 @@ impl Walk<'_> {
             name,
             middle,
             parent: Point::default(),
-            slot,
         });
         let below = match path.is_empty() {
             true => Vec::new(),
@@ -383,7 +356,7 @@ mod tests {
         }
         model.update(Travel::To(Span::from_ms(3_000)));
         for (aspect, jobs) in [(Aspect::Wide, 4), (Aspect::Tall, 1)] {
-            let layout = TreeLayout::new(model.newest_tree(), &[], &[], &[], 3, aspect);
+            let layout = TreeLayout::new(model.newest_tree(), &[], &[], 3, aspect);
             let names: Vec<&str> = layout.boxes.iter().map(|one| &*one.name).collect();
             assert_eq!(names[..7], ["/a", "b", "c", "d", "+1", "/q", "job-0"]);
             assert_eq!(names[6 + jobs..], [format!("+{}", 12 - jobs)]);

@@ -107,7 +107,7 @@ fn a_press_during_a_handover_hits_the_next_holder() {
 }
 
 #[test]
-fn the_tree_stands_still_and_no_message_covers_it() {
+fn only_znodes_in_a_line_move_and_no_message_covers_the_tree() {
     for scene in boards::scenes() {
         for aspect in [Aspect::Wide, Aspect::Tall] {
             let model = &mut opened(scene.name());
@@ -121,8 +121,13 @@ fn the_tree_stands_still_and_no_message_covers_it() {
                 let layout = model.tree_layout().0;
                 assert_eq!(layout.size, before.size, "{}", scene.name());
                 for old in before.boxes.iter().filter(|it| !it.path.is_empty()) {
-                    let mut same = layout.boxes.iter().filter(|it| it.path == old.path);
-                    assert!(same.all(|it| it.middle == old.middle), "{}", old.path);
+                    let Some(new) = layout.boxes.iter().find(|new| new.path == old.path) else {
+                        continue;
+                    };
+                    let is_in_line = old.path.rfind('/') > Some(0)
+                        && !["entries", "taken"].contains(&&*old.name);
+                    assert!(is_in_line || new.middle == old.middle, "{}", old.path);
+                    assert_eq!(new.parent, old.parent, "{}", old.path);
                 }
                 for parcel in model.parcels().iter().filter(|it| !it.text.is_empty()) {
                     let label = (parcel.spot, pill(&parcel.text, 1.0));

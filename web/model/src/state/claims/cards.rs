@@ -3,7 +3,8 @@
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::cluster_view::RecipeView;
-use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
+use otterkeeper_sim::recipe::queue::ConsumerEvent;
+use otterkeeper_sim::recipe::{RecipeCommand, RecipeEvent, RecipeKind, RecipeStatus};
 use otterkeeper_sim::request::{EventKind, WatchEvent};
 use otterkeeper_sim::sim::{ClientEvent, ClientId, SimAction, Store};
 
@@ -17,15 +18,16 @@ const CLIENTS: usize = 6;
 const STORAGES: usize = 2;
 /// For how long a card in a scene shows an event.
 const RECENT: Span = Span::from_ms(2_000);
-/// The places that the scenes' directories keep for children, so that the tree stands still.
+/// The places that the scenes' directories keep for children, so that only those children move.
 const PLACES: &[(&str, usize)] = &[
-    (JOBS, 3),
-    ("/queue/taken", 2),
+    (JOBS, 4),
+    (CLAIMS, 2),
     ("/election", 3),
     ("/servers", 3),
     ("/lock", 3),
 ];
 const JOBS: &str = "/queue/entries";
+const CLAIMS: &str = "/queue/taken";
 /// The znode whose owner is the master in the simplest kind of election.
 const MASTER: &str = "/master";
 
@@ -84,9 +86,8 @@ impl Model {
         // A claim that has ended would look like the one that replaces it.
         deleted.retain(|it| places.is_empty() || !it.path().starts_with("/queue/"));
         let cards = guests.len() + self.stores().len();
-        let (tree, mut boxes) = (self.newest_tree(), self.stage.boxes.borrow_mut());
-        let layout = TreeLayout::new(tree, &deleted, places, &boxes, cards, self.stage.aspect);
-        boxes.clone_from(&layout.boxes);
+        let (tree, aspect) = (self.newest_tree(), self.stage.aspect);
+        let layout = TreeLayout::new(tree, &deleted, places, cards, aspect);
         (layout, guests)
     }
 
@@ -119,14 +120,30 @@ impl Model {
                     Some(format!("server-{}", client_name(self.owner_of(path)?)))
                 }
                 // An entry's number is not its job's, so it goes by the name of its job.
-                RecipeCommand::Take { .. } if self.scene().is_some() => {
-                    let entry = self.newest_tree()?.get(&format!("{JOBS}/{full}"))?;
-                    Some(String::from_utf8_lossy(entry.data()?).into())
+                RecipeCommand::Take { .. }
+                    if self.scene().is_some() && [JOBS, CLAIMS].contains(&parent) =>
+                {
+                    Some(String::from_utf8_lossy(self.job_of(full)?).into())
                 }
                 _ => None,
             }
         });
         renamed.unwrap_or(name)
+    }
+
+    /// The value of an entry in the scene's queue. One that is gone was taken before.
+    fn job_of(&self, entry: &str) -> Option<&[u8]> {
+        if let Some(znode) = self.newest_tree()?.get(&format!("{JOBS}/{entry}")) {
+            return znode.data();
+        }
+        let mut journal = self.run.journal().iter().rev();
+        journal.find_map(|event| match client_event(&event.what)?.1 {
+            ClientEvent::Recipe(RecipeEvent::Take {
+                told: ConsumerEvent::Taken { name, value, .. },
+                ..
+            }) if name == entry => Some(&value[..]),
+            _ => None,
+        })
     }
 
     /// What has happened at clients since the last intervention, or just now in a scene. The latest
@@ -372,4 +389,89 @@ impl Model {
 pub(super) fn queue_of_new_entry(event: &WatchEvent) -> Option<&str> {
     let (queue, _) = event.path.split_once("/entries/")?;
     (event.kind == EventKind::NodeCreated).then_some(queue)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::i18n::Lang;
+    use crate::layout::Aspect;
+    use crate::sentence::stored_name;
+    use crate::state::{Game, Model, Travel};
+
+    /// Looks at a scene ten times per second while it runs, and presses a button now and then.
+    fn watch(scene: &str, button: &str, mut look: impl FnMut(&mut Model)) {
+        let mut model = Model::new(3, 1, Lang::En);
+        model.open_scene(scene);
+        for frame in 0..600 {
+            if frame % 200 == 100 {
+                model.update(Game::Press(button.into()));
+            }
+            if !model.playback.playing {
+                model.update(Travel::Play(true));
+            }
+            model.frame(100.0);
+            look(&mut model);
+        }
+    }
+
+    #[test]
+    fn contenders_and_jobs_stand_in_the_order_of_their_creation() {
+        for (scene, button, line) in [
+            ("lock", "freeze-holder", "/lock/"),
+            ("queue", "put", "/queue/entries/"),
+        ] {
+            let mut compared = 0;
+            watch(scene, button, |model| {
+                for aspect in [Aspect::Wide, Aspect::Tall] {
+                    model.stage.aspect = aspect;
+                    let (layout, tree) = (model.tree_layout().0, model.newest_tree().unwrap());
+                    let boxes = layout.boxes.iter().filter(|one| one.path.starts_with(line));
+                    let mut places = Vec::from_iter(boxes.filter_map(|one| {
+                        Some((
+                            tree.get(&one.path)?.stat().czxid,
+                            one.middle.x + one.middle.y,
+                        ))
+                    }));
+                    places.sort_by_key(|(created, _)| *created);
+                    assert!(places.is_sorted_by(|a, b| a.1 < b.1), "{places:?}");
+                    compared += usize::from(places.len() > 1);
+                }
+            });
+            assert!(compared > 20, "{scene}: {compared}");
+        }
+    }
+
+    #[test]
+    fn the_queue_names_jobs_and_workers_and_no_entry_or_session() {
+        let (mut claims, mut deletions) = (0, 0);
+        watch("queue", "kill-worker", |model| {
+            let (layout, guests) = model.tree_layout();
+            let mut texts = Vec::from_iter(model.parcels().into_iter().map(|parcel| parcel.text));
+            deletions += texts
+                .iter()
+                .filter(|text| text.ends_with(" deleted"))
+                .count();
+            texts.extend(
+                guests
+                    .iter()
+                    .filter_map(|guest| Some(model.card(*guest).news?.1)),
+            );
+            texts.extend(layout.boxes.iter().map(|one| model.znode_name(&one.path)));
+            assert!(
+                !texts.iter().any(|text| text.contains("entry")),
+                "{texts:?}"
+            );
+            for one in layout
+                .boxes
+                .iter()
+                .filter(|one| one.path.starts_with("/queue/taken/"))
+            {
+                let data = model.newest_tree().unwrap().get(&one.path).unwrap().data();
+                let owner = crate::sentence::client_name(model.owner_of(&one.path).unwrap());
+                assert_eq!(stored_name(&String::from_utf8_lossy(data.unwrap())), owner);
+                claims += 1;
+            }
+        });
+        assert!(claims > 100 && deletions > 0, "{claims}, {deletions}");
+    }
 }

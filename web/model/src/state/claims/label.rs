@@ -42,6 +42,8 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
                 Err(_) => format!("{NO} {asked}"),
             }
         }
+        // A claim has the name of its job, so "job1 created" would announce the job twice.
+        PacketBody::Watch { event, .. } if event.path.contains("/taken/") => return None,
         PacketBody::Watch { event, .. } if is_drawn(&event.path) => {
             clipped(&model.notification_text(event), 22)
         }

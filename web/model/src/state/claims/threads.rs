@@ -4,7 +4,7 @@ use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
 use otterkeeper_sim::sim::{ClientId, End, PacketBody};
 
 use super::cards::queue_of_new_entry;
-use crate::layout::geometry::Point;
+use crate::layout::geometry::Curve;
 use crate::layout::tree::{TreeLayout, is_drawn};
 use crate::state::{Guest, Model};
 
@@ -27,8 +27,8 @@ pub struct Thread {
     pub client: ClientId,
     pub path: String,
     pub tie: Tie,
-    /// A cubic curve from the znode to the card.
-    pub way: [Point; 4],
+    /// From the znode to the card.
+    pub way: Curve,
 }
 
 impl Model {

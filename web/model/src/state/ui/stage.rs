@@ -6,7 +6,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::id::NodeId;
 
 use crate::layout::geometry::Point;
-use crate::layout::{Aspect, Layout, Moved, tree};
+use crate::layout::{Aspect, Layout, Moved};
 use crate::state::Model;
 
 /// Beyond this factor, text that keeps its size would bury the picture.
@@ -41,8 +41,6 @@ pub struct StageState {
     /// Whether a stroke on the stage cuts links.
     pub scissors: bool,
     placed: RefCell<Option<Placed>>,
-    /// The znodes of the last picture of the tree.
-    pub(crate) boxes: RefCell<Vec<tree::Box>>,
 }
 
 impl StageState {

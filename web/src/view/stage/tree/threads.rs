@@ -50,7 +50,7 @@ pub(super) fn bells(model: &Model, layout: &TreeLayout, ties: &[Thread]) -> Html
         let spot = watch.way[0].plus(before.count() as f64 * step, 0.0);
         let names = args![client = watch.client, name = model.znode_name(&watch.path)];
         html! {
-            <g class="bell" data-testid="bell" style={colour(watch.client)} transform={spot.translate()}>
+            <g key={format!("{} {}", watch.client.0, watch.path)} class="bell" data-testid="bell" style={colour(watch.client)} transform={spot.translate()}>
                 <title>{ model.words.with("tree-watches", &names) }</title><circle r="14" /><path d={BELL} />
                 { for (watch.tie == Tie::Rings).then(|| html! { <path class="sound" data-testid="rings" d={SOUND} /> }) }
             </g>
