@@ -61,6 +61,8 @@ export function dev({ browser }) {
     page.on("pageerror", (error) => errors.push(String(error))).setDefaultTimeout(LIMIT);
     await page.goto(home);
     await says(page, "in your browser");
+    // The way there may lead through the lessons.
+    await page.getByTestId("learn").click();
     await page.getByTestId("live-cluster").click();
     await says(page, "3 real processes");
     assert.equal((await status()).demo, null, "nothing is written unasked");

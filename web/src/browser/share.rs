@@ -108,6 +108,10 @@ fn open(model: &mut Model, fragment: &str) {
 }
 
 fn open_place(model: &mut Model, place: &str) {
+    // Real nodes have no lessons, and a lesson would take the place of their headline.
+    if place == address::REAL && model.course.learning {
+        model.update(Learn::Sandbox { tree: false });
+    }
     if let Some(live) = &mut model.live {
         // A server's page begins with its cluster. All other addresses belong to the playground.
         live.shown = place == address::CLUSTER || matches!(place, "" | "#/") && model.dev.is_none();
