@@ -18,7 +18,21 @@ await once(server, "listening");
 const home = `http://127.0.0.1:${server.address().port}/`;
 const browser = await chromium.launch({ executablePath: process.env.OTTERKEEPER_CHROMIUM });
 
-async function take(path, url, prepare, { width = 1280, height = 800, locale = "en-GB", part } = {}) {
+/** Runs in the page: the box around the logs and all on the stage except the waves. */
+function content() {
+  const parts = document.querySelectorAll("#stage :is(.shoal, .node, .guest, .storage), #logs table");
+  const boxes = [...parts].map((part) => part.getBoundingClientRect());
+  const frame = document.querySelector(".stage-frame").getBoundingClientRect();
+  const floor = document.querySelector(".lesson").getBoundingClientRect().top;
+  const margin = 12;
+  const x = Math.max(frame.left, Math.min(...boxes.map((box) => box.left)) - margin);
+  const y = Math.max(frame.top, Math.min(...boxes.map((box) => box.top)) - margin);
+  const right = Math.min(frame.right, Math.max(...boxes.map((box) => box.right)) + margin);
+  const bottom = Math.min(floor, Math.max(...boxes.map((box) => box.bottom)) + margin);
+  return { x, y, width: right - x, height: bottom - y };
+}
+
+async function take(path, url, prepare, { width = 1280, height = 800, locale = "en-GB", isFigure = false } = {}) {
   // With reduced motion the page opens paused, so each run gives the same moment.
   const page = await browser.newPage({ viewport: { width, height }, locale, reducedMotion: "reduce" });
   await page.goto(url);
@@ -26,7 +40,7 @@ async function take(path, url, prepare, { width = 1280, height = 800, locale = "
   await prepare(page);
   await page.waitForSelector(".burst", { state: "detached" });
   await page.mouse.move(0, 0);
-  await (part ? page.locator(part) : page).screenshot({ path });
+  await page.screenshot({ path, clip: isFigure ? await page.evaluate(content) : undefined });
   await page.close();
 }
 
@@ -71,8 +85,8 @@ async function figures(suffix, locale) {
     const url = `${home}#/embed/${step}/text?after=${SCREENS[name]}`;
     const shown = (page) => page.getByTestId("lesson-text").waitFor();
     // That lesson shares its height with the logs.
-    const height = name === "majorities" ? 780 : 600;
-    await take(`docs/${file}`, url, shown, { width: 860, height, locale, part: ".stage-frame" });
+    const height = name === "majorities" ? 700 : 560;
+    await take(`docs/${file}`, url, shown, { width: 860, height, locale, isFigure: true });
   }
 }
 

@@ -101,13 +101,26 @@ visit("a newcomer's questions are answered in the first three results", 1280, as
     ["restore a backup", "recovery.html#restore-a-backup"],
     ["how much memory", "deploy.html#sizing"],
     ["enable TLS", "security.html"],
+    ["세션", "introduction.ko.html#세션"],
+    ["펜싱", "introduction.ko.html#락"],
+    ["ephemeral znode 삭제", "introduction.ko.html#세션"],
+    ["정족수", "glossary.html"],
   ]) {
     await page.goto(`${home}manual/?search=${encodeURIComponent(question)}`);
     await page.waitForSelector("#mdbook-searchresults a");
     const found = await page.$$eval("#mdbook-searchresults a", (all) =>
-      all.slice(0, 3).map((it) => it.pathname.split("/").pop() + it.hash),
+      all.slice(0, 3).map((it) => it.pathname.split("/").pop() + decodeURIComponent(it.hash)),
     );
-    if (!found.some((it) => it.startsWith(answer))) missed.push(`${question}: ${found}`);
+    const isMixed = /^[ -~]+$/.test(question) && found.some((result) => result.includes(".ko."));
+    if (isMixed || !found.some((it) => it.startsWith(answer))) missed.push(`${question}: ${found}`);
   }
   assert.deepEqual(missed, []);
+});
+
+visit("links in the text are underlined", 1280, async (page) => {
+  await page.goto(`${home}manual/introduction.html`);
+  const lines = await page.$$eval("main :is(p, li) > a:not(.figure)", (links) =>
+    links.map((link) => getComputedStyle(link).textDecorationLine),
+  );
+  assert.deepEqual(new Set(lines), new Set(["underline"]));
 });

@@ -1,4 +1,5 @@
-// What the site adds to the pages: a link to the playground, live figures, and drawn diagrams.
+// What the site adds to the pages: a link to the playground, live figures, drawn diagrams, and
+// searches in Korean.
 "use strict";
 
 const isKorean = /\.ko(\.html)?$/.test(location.pathname);
@@ -30,6 +31,8 @@ function makeLive(link) {
     const frame = document.createElement("iframe");
     frame.src = link.href.replace(/#\/learn\/([^?]*)/, "#/embed/$1/text");
     frame.title = picture.alt;
+    // A picture that has not loaded has no height.
+    frame.style.setProperty("--picture-height", `${picture.naturalHeight || 400}px`);
     link.replaceWith(frame);
     frame.focus();
   });
@@ -52,7 +55,41 @@ function drawDiagrams() {
   document.head.append(script);
 }
 
+/** @typedef {{ ref: string, doc: { title: string, body: string } }} Result */
+
+/**
+ * The sections with any of these words, the best first. Korean attaches particles to its nouns, so
+ * a word also counts inside a longer one.
+ * @param {Record<string, Result["doc"]>} sections
+ * @param {string[]} words
+ */
+function sectionsWith(sections, words) {
+  const results = Object.entries(sections).map(([ref, doc]) => {
+    const [title, body] = [doc.title, doc.body].map((text) => text.toLowerCase());
+    const rate = (/** @type {string} */ word) =>
+      (title.includes(word) ? 10 : 0) + Math.log2(body.split(word).length);
+    return { ref, doc, score: words.reduce((sum, word) => sum + rate(word), 0) };
+  });
+  return results.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score);
+}
+
+/** mdBook's index drops Korean words, so a query in Korean scans the text that it keeps. */
+function searchKorean() {
+  const { elasticlunr, search } = /** @type {any} */ (window);
+  const lookUp = elasticlunr.Index.prototype.search;
+  /** @type {(query: string, options: object) => Result[]} */
+  elasticlunr.Index.prototype.search = function (query, options) {
+    if (/\p{Script=Hangul}/u.test(query)) {
+      return sectionsWith(this.documentStore.docs, query.toLowerCase().split(/\s+/));
+    }
+    // The few English words of a Korean page would outrank every other page.
+    const isEnglish = (/** @type {Result} */ { ref }) => !search.doc_urls[ref].includes(".ko.html");
+    return lookUp.call(this, query, options).filter(isEnglish);
+  };
+}
+
 if (isKorean) document.querySelector("main")?.setAttribute("lang", "ko");
 linkToPlayground();
 document.querySelectorAll("a").forEach(makeLive);
 drawDiagrams();
+searchKorean();
