@@ -2,6 +2,7 @@
 // searches in Korean.
 "use strict";
 
+const HANGUL = /\p{Script=Hangul}/u;
 const isKorean = /\.ko(\.html)?$/.test(location.pathname);
 
 function linkToPlayground() {
@@ -58,19 +59,21 @@ function drawDiagrams() {
 /** @typedef {{ ref: string, doc: { title: string, body: string } }} Result */
 
 /**
- * The sections with any of these words, the best first. Korean attaches particles to its nouns, so
- * a word also counts inside a longer one.
+ * The Korean sections with any of these words, those with the most of them first. Korean attaches
+ * particles to its nouns, so a word also counts inside a longer one.
  * @param {Record<string, Result["doc"]>} sections
  * @param {string[]} words
  */
 function sectionsWith(sections, words) {
-  const results = Object.entries(sections).map(([ref, doc]) => {
+  const korean = Object.entries(sections).filter(([, doc]) => HANGUL.test(doc.body));
+  const results = korean.map(([ref, doc]) => {
     const [title, body] = [doc.title, doc.body].map((text) => text.toLowerCase());
-    const rate = (/** @type {string} */ word) =>
-      (title.includes(word) ? 10 : 0) + Math.log2(body.split(word).length);
-    return { ref, doc, score: words.reduce((sum, word) => sum + rate(word), 0) };
+    const inTitle = words.filter((word) => title.includes(word));
+    const found = words.filter((word) => title.includes(word) || body.includes(word));
+    // The glossary has every term, so of two equal sections the shorter one is the more specific.
+    return { ref, doc, score: 2 * found.length + inTitle.length / words.length, size: body.length };
   });
-  return results.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score);
+  return results.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score || a.size - b.size);
 }
 
 /** mdBook's index drops Korean words, so a query in Korean scans the text that it keeps. */
@@ -79,7 +82,7 @@ function searchKorean() {
   const lookUp = elasticlunr.Index.prototype.search;
   /** @type {(query: string, options: object) => Result[]} */
   elasticlunr.Index.prototype.search = function (query, options) {
-    if (/\p{Script=Hangul}/u.test(query)) {
+    if (HANGUL.test(query)) {
       return sectionsWith(this.documentStore.docs, query.toLowerCase().split(/\s+/));
     }
     // The few English words of a Korean page would outrank every other page.
