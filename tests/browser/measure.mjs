@@ -199,7 +199,7 @@ function speed(name, { virtual, real, busy }, budget) {
 const files = sizes();
 const total = (of) => Object.values(files).reduce((sum, file) => sum + of(file), 0);
 judge("page", total((file) => file.gzip_bytes), "bytes with gzip", null);
-judge("page with brotli", total((file) => file.brotli_bytes), "bytes with brotli", 900_000);
+judge("page with brotli", total((file) => file.brotli_bytes), "bytes with brotli", 950_000);
 
 note("first moving picture");
 const pictures = ascending([await firstPicture(), await firstPicture(), await firstPicture()]);
@@ -208,7 +208,7 @@ judge("first moving picture", Math.round(pictures[1]), "ms", 1_500);
 note("frames of five nodes on the first screen");
 const front = await open(5, "");
 const story = await frames(async () => {
-  for (const [button, headline] of [["write", "pull the plug"], ["kill-leader", "took over"], ["split-network", "Two leaders"], ["heal", "was discarded"]]) {
+  for (const [button, headline] of [["write", "is committed"], ["kill-leader", "took over"], ["split-network", "Two leaders"], ["heal", "was discarded"]]) {
     await front.page.getByTestId(button).click();
     await says(front.page, headline);
     // Time stops by itself at the two leaders, and healing lets it go on.

@@ -40,20 +40,114 @@ news-voting = The first node to time out asks the others for their votes.
 news-silence = No more heartbeats, so the rings drain. Each is an election timeout.
 news-pre-vote = A ring ran out. That node first asks whether it could win.
 news-asks = Node { $node }’s ring ran out first. It starts term { $term } and asks for votes.
+news-successor = Node { $node } starts term { $term } at once, and asks for votes.
+news-ignored = Node { $node } campaigns in vain: nodes that still hear a leader ignore its requests.
+news-log-behind = Node { $node } campaigns in vain: its log is behind, so it is refused.
+news-too-few-votes = Node { $node } campaigns in vain: it needs { $need } votes, but reaches only { $up } of { $all } nodes.
 news-rivals = Another ring ran out too, so several candidates compete for term { $term }.
 news-won = { $need } votes of { $all } are a majority, so it leads term { $term }.
-news-won-and-kept = { $need } votes of { $all } are a majority, so it leads term { $term }. It has the last confirmed write, “{ $value }”.
+news-elected = Node { $node } won the election.
+news-hint = You can also click an otter, or drag to cut links.
 news-tie = The vote is split, so nobody wins this term.
-news-tie-why = Several candidates asked at once. They time out again at random, so one should get ahead.
+news-tie-why = Several candidates asked at once. New random timeouts will decide who tries next.
 news-paused = Time is paused. Press play to continue.
 news-no-majority = No majority, so nothing can be committed.
 news-too-few = A majority needs { $need } connected nodes, but only { $up } of { $all } can reach each other.
+news-remedy-links = Heal the cut links.
+news-remedy-nodes =
+    { $n ->
+        [one] Bring one node back.
+       *[other] Bring { $n } nodes back.
+    }
+news-remedy-both =
+    { $n ->
+        [one] Heal the links, and bring one node back.
+       *[other] Heal the links, and bring { $n } nodes back.
+    }
+news-remedy-none = Too many have lost their vote, so no repair helps.
 news-frozen = Node { $node }, the leader, is frozen.
 news-cut-off = Node { $node } still leads, but can’t reach a majority.
 news-waiting = Nothing can be committed until the others elect a new leader.
 news-two-leaders = Two leaders, but only node { $node } can get anything done.
 news-many-leaders = Several leaders, but only node { $node } can get anything done.
-news-old = Node { $old } still thinks it’s in charge. It hasn’t heard of the new term.
+news-old = Node { $node } still thinks it’s in charge. It hasn’t heard of the new term.
+news-saw-higher-term = Node { $node } saw a higher term and stepped down.
+news-term-started = Node { $node } had started term { $term }. A higher term always wins, so there is a new election.
+news-higher-term = Node { $node } is in term { $term }, but the leader is only in term { $own }, and is about to find out.
+news-lost-majority = Node { $node } heard from no majority and stepped down.
+news-disk-stalled = Node { $node } stepped down because its disk stalled.
+news-handed-over = Node { $node } stepped down for its successor.
+news-enough = Node { $node } leads, and reaches { $up } of { $all } nodes. That is a majority.
+news-leads-already = Node { $node } already leads, so it starts no election.
+news-snapshot = A snapshot saves a node’s state, so that it can trim its log.
+news-stalled = It can store no entries and no votes until its disk resumes.
+news-wiped = It has forgotten its log and its vote, so it can’t vote until it is added again.
+news-and = { $others } and { $last }
+news-deaf =
+    { $n ->
+        [one] Node { $nodes } can’t hear the leader.
+       *[other] Nodes { $nodes } can’t hear the leader.
+    }
+news-unheard =
+    { $n ->
+        [one] The leader can’t hear node { $nodes }.
+       *[other] The leader can’t hear nodes { $nodes }.
+    }
+news-no-heartbeats =
+    { $n ->
+        [one] No heartbeats refill its ring. The others are a majority, and carry on.
+       *[other] No heartbeats refill their rings. The others are a majority, and carry on.
+    }
+news-cut-one-way = Node { $to } can’t hear node { $from }.
+news-cut-both-ways = Nodes { $from } and { $to } can’t hear each other.
+news-cut-links = These links are cut: { $links }.
+news-back =
+    { $n ->
+        [one] Node { $nodes } is back.
+       *[other] Nodes { $nodes } are back.
+    }
+news-back-with-term = Node { $node } is back, with a higher term.
+news-old-back = Node { $node } is back, and still thinks it leads.
+news-old-back-what = Every message carries its sender’s term, so it is about to find out.
+news-old-follows = Node { $node }, the old leader, saw a higher term and now follows.
+news-missed-nothing = Node { $node } missed no committed entries.
+news-missed =
+    { $n ->
+        [one] Node { $node } missed one log entry. The leader brings it up to date.
+       *[other] Node { $node } missed { $n } log entries. The leader brings it up to date.
+    }
+news-missed-value =
+    { $n ->
+        [one] Node { $node } missed one log entry, “{ $value }”. The leader brings it up to date.
+       *[other] Node { $node } missed { $n } log entries, including “{ $value }”. The leader brings it up to date.
+    }
+news-caught-up =
+    { $n ->
+        [one] Node { $node } has caught up on the entry that it missed.
+       *[other] Node { $node } has caught up on the { $n } entries that it missed.
+    }
+news-caught-up-value =
+    { $n ->
+        [one] Node { $node } has caught up on the entry that it missed, “{ $value }”.
+       *[other] Node { $node } has caught up on the { $n } entries that it missed, including “{ $value }”.
+    }
+news-sending = A client sends “{ $value }”.
+news-sending-what = Every write goes through the leader, node { $node }.
+news-appended = Node { $node } adds “{ $value }” to its log, and sends it on.
+news-appended-what = It commits the entry once { $need } of { $all } confirm that they have stored it.
+news-committed = “{ $value }” is committed.
+news-committed-why = { $need } of { $all } confirmed it, and that is a majority.
+news-stored-on =
+    { $n ->
+        [one] Stored on node { $nodes }.
+       *[other] Stored on nodes { $nodes }.
+    }
+news-write-stuck = “{ $value }” is stuck: its node can’t reach the leader.
+news-write-no-majority = No majority, so “{ $value }” can’t be committed.
+news-write-refused = The write “{ $value }” was rejected.
+news-unchanged = The otters keep the value that they had.
+news-write-unknown = The write “{ $value }” got no reply.
+news-write-unknown-why = Its connection ended, so the client can’t tell whether it took effect.
 news-majority = Node { $node } leads the majority. The rest can only wait.
 news-minority = A write needs { $need } of { $all } nodes, so only one side can accept it.
 news-took-over = Node { $node } took over.
@@ -71,6 +165,7 @@ news-discarded = The stuck write “{ $value }” was discarded.
 news-never-confirmed = That breaks no promise: it was never committed, and its client was never told OK.
 news-retried = “{ $value }” was still waiting, and now goes through as a new write.
 news-retry-why = The minority did not win. The request has only now reached the current leader.
+news-delay-why = Its request has only now reached a leader that can commit it.
 news-cheats = Node { $node } has no majority, but commits anyway.
 news-cheats-why = That is the planted bug. A correct leader would step down.
 news-broken = A guarantee is broken: { $name }.
@@ -1788,13 +1883,16 @@ scene-configuration = Configuration
 scene-membership = Membership and master
 scene-lock = Lock
 app-added = { $who } added a job to the queue.
+app-adds = { $who } submits { $what }.
 app-took = { $who } took { $what }.
 app-retook = { $who } took over { $what }, which was left unfinished.
+app-done = { $who } is done with { $what }.
 app-publishes = { $who } changes the settings.
 app-uses = Now using { $what }: { $who }.
 app-master = { $who } became the master.
 app-deposed = { $who } is no longer the master, and lines up again.
 app-locked = { $who } got the lock, with token { $what }.
+app-unlocked = { $who } releases the lock.
 app-rejected = The storage rejected { $who }’s stale token { $what }.
 app-rejected-what = It has already seen a higher token from a later holder.
 app-killed = { $who } was killed.
@@ -1803,6 +1901,9 @@ app-cut = { $who } was cut off from the cluster.
 app-silent-why = A silent session times out, and its ephemeral znodes go.
 app-expired = { $who }’s session expired.
 app-woken = { $who } woke up.
+app-restarted = { $who } was restarted.
+app-relinked = The link works again.
+app-node = { $what }
 app-connected = { $who } reconnected through node { $what }.
 app-elected = Node { $who } took over the cluster.
 app-elected-what = Sessions survive an election, so the application carries on.
@@ -1813,7 +1914,7 @@ app-caught-up-what = It missed the notification, so it read the settings again.
 app-master-what = The old master’s znodes ended with its session, so the next in line took over.
 app-believes = { $who } is frozen and still believes that it holds the lock.
 app-believes-what = Its session expired, and the lock has moved on. Wake it.
-move-put-what = Idle workers watch the queue: add a job, and a bell rings.
+move-put-what = Workers watch the queue, and take the oldest job first. Add one.
 move-kill-worker-what = A job stays in the queue until it is finished. What if its worker dies?
 move-publish-what = One write notifies every server that is watching.
 move-cut-server-what = But what if a server misses a change?

@@ -25,16 +25,20 @@ export function front({ open, home, browser }) {
     await inSight(page, ["hint-lesson"]);
     const controls = await page.locator(":is(a, button, input, select, [role=slider]):visible").count();
     assert.ok(controls <= 16, `${controls} controls`);
+    await page.getByTestId("speed-menu").selectOption("Faster");
     await page.getByTestId("own-value").fill("mine");
     await page.getByTestId("own-value").press("Enter");
+    await says(page, "\u201cmine\u201d is committed");
     await page.getByTestId("guest-a").getByText("Accepted", { exact: true }).waitFor();
-    await page.getByTestId("speed-menu").selectOption("Faster");
     await filled.getByText("Unplug leader").click();
     await says(page, "3 votes of 5");
     await says(page, "\u201cmine\u201d");
+    await says(page, "click an otter");
 
     await filled.getByText("Split network").click();
-    await says(page, "Two leaders");
+    await says(page, "can\u2019t reach a majority");
+    assert.equal(await filled.count(), 0, "Heal would cancel the second leader");
+    await says(page, "still thinks");
     await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c", "logs-committed", "logs-open"]);
     await page.getByTestId("guest-b").getByText("stored on 3 of 5").waitFor();
     await page.getByTestId("guest-c").getByText("only on 1 of 5").waitFor();
@@ -64,6 +68,19 @@ export function front({ open, home, browser }) {
     await page.getByTestId(`node-${id}`).click();
     await page.getByTestId("menu-restart").click();
     await page.waitForSelector(`#node-${id}[data-role="follower"]`);
+    await page.context().close();
+  });
+
+  test("an isolated otter campaigns in vain, and its term deposes the leader", async () => {
+    const page = await visit();
+    await page.getByTestId("speed-menu").selectOption("Faster");
+    await page.getByTestId("node-1").click();
+    await page.getByTestId("menu-isolate").click();
+    await says(page, "Node 1 campaigns in vain");
+    await page.getByTestId("quorum").getByText("4 of 5 connected").waitFor();
+    await page.getByTestId("heal").click();
+    await says(page, "Node 3 saw a higher term and stepped down");
+    await says(page, "3 votes of 5");
     await page.context().close();
   });
 

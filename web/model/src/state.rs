@@ -21,6 +21,7 @@ mod ui;
 mod visitor;
 
 use core::cell::RefCell;
+use std::rc::Rc;
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::{ClusterView, leader};
@@ -55,6 +56,7 @@ pub use self::lesson::{LessonProgress, Phase, transcript};
 use self::observed::chronicle::Chronicled;
 pub use self::observed::chronicle::{Chronicle, Deed, Election};
 use self::observed::deleted::EarlierTree;
+use self::observed::last_move::LastMove;
 use self::observed::logs::LogFacts;
 use self::observed::majority;
 pub use self::observed::majority::{is_up, together, votes};
@@ -140,6 +142,7 @@ pub struct Model {
     logs: LogFacts,
     pub undo: UndoHistory,
     chronicled: RefCell<Chronicled>,
+    last_move: RefCell<Option<Rc<LastMove>>>,
     earlier: EarlierTree,
     jobs: Jobs,
     pub comparison: Comparison,
@@ -179,6 +182,7 @@ impl Model {
             logs: LogFacts::default(),
             undo: UndoHistory::default(),
             chronicled: RefCell::default(),
+            last_move: RefCell::default(),
             earlier: EarlierTree::default(),
             jobs: Jobs::default(),
             comparison: Comparison::default(),
@@ -257,7 +261,8 @@ impl Model {
         self.work(ms);
         if self.playback.playing && !self.course.shows_list() && self.ui.sheet.is_none() {
             let us = ms.clamp(0.0, 100.0) * 1_000.0;
-            self.hold_headline(us);
+            self.playback.wait(us);
+            self.leave_time_to_read(0.0);
             self.play(us);
             self.after_change();
         }
@@ -289,7 +294,7 @@ impl Model {
                 self.follow_events(left);
                 break;
             }
-            let known = self.run.journal().len();
+            let (known, before) = (self.run.journal().len(), self.events());
             self.run.step();
             let took = (self.run.now().0 - from.0) as f64 / self.playback.rate();
             left -= took;
@@ -300,9 +305,9 @@ impl Model {
                 self.is_reached(&new);
             }
             self.check_lesson();
-            if self.playback.stops_at_two_leaders && self.is_climax() {
-                self.playback.stops_at_two_leaders = false;
-                self.playback.hold();
+            // The point of a scene is an event of the journal.
+            if self.scene().is_none() || !self.run.journal_after(before).is_empty() {
+                self.stop_at_point();
             }
         }
     }
@@ -314,9 +319,6 @@ impl Model {
             || self.run.recording.is_some() && !recorded::is_allowed(&action)
         {
             return;
-        }
-        if !matches!(action, Action::Ui(Ui::Refresh)) {
-            self.playback.release_headline();
         }
         let is_deed = matches!(
             action,
@@ -341,8 +343,12 @@ impl Model {
             Action::Export(format) => self.export(format),
         }
         if may_resume && self.run.interventions().len() > done {
-            // The page stopped time by itself, so it also lets it go on.
-            self.playback.playing |= core::mem::take(&mut self.playback.is_held);
+            self.playback.resume_after_move();
+            if self.scene().is_some() && !self.has_added_job() {
+                // The move itself can make the point, as a late write does.
+                self.playback.stops_at_point = true;
+                self.stop_at_point();
+            }
         }
         if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_deed) {
             self.undo.presses.push(press.to_vec());
@@ -468,6 +474,7 @@ impl Model {
         self.jobs = Jobs::default();
         self.comparison = Comparison::default();
         self.chronicled = RefCell::default();
+        self.last_move = RefCell::default();
         self.earlier = EarlierTree::default();
         self.judged = Judged::default();
         self.sliders = initial_sliders(&self.run);

@@ -1,7 +1,6 @@
 //! What the page claims about the cluster. The views only draw these values, so that the random
 //! visitor in `visitor.rs` can check each of them against the simulator.
 
-mod aftermath;
 mod application;
 pub(super) mod calls;
 pub(super) mod cards;
@@ -12,6 +11,7 @@ pub(super) mod islands;
 pub(super) mod label;
 pub(super) mod log_table;
 pub(super) mod messages;
+pub(super) mod narration;
 pub(super) mod speech;
 pub(super) mod threads;
 pub(super) mod votes;

@@ -120,7 +120,7 @@ impl Model {
             Intervene::SplitNetwork => {
                 let sides = self.sides(leader);
                 let clients = self.open_clients(&sides);
-                (self.playback.stops_at_two_leaders, self.stage.moved) = (true, Moved::default());
+                (self.playback.stops_at_point, self.stage.moved) = (true, Moved::default());
                 let mut split = self.cut(between(&sides));
                 if let [writer, _] = clients[..] {
                     self.ensure_value(writer);

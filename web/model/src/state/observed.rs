@@ -3,6 +3,7 @@
 pub(super) mod chronicle;
 pub(super) mod deleted;
 mod effects;
+pub(super) mod last_move;
 pub(super) mod logs;
 pub(super) mod majority;
 

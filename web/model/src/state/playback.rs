@@ -2,14 +2,16 @@
 
 pub(super) mod bookmark;
 mod pace;
+mod point;
+mod reading;
 mod replay;
 pub(super) mod travel;
 pub(super) mod until;
 
 use otterkeeper_sim::base::time::Span;
 
+use self::reading::Reading;
 use super::Until;
-use super::claims::election::Ballot;
 
 /// 1/16 of real time: an election takes about four seconds.
 const SPEED: i32 = -4;
@@ -26,20 +28,16 @@ pub struct Playback {
     pub pace: i32,
     /// Whether a test has fixed the speed.
     is_fixed: bool,
-    /// The stage of the election that is being told, and how many interventions came before.
-    told: Option<(Ballot, usize)>,
-    /// The rate at which that stage lasts as long as its sentence takes to read.
-    readable: Option<f64>,
-    /// A scene's headline and the line below it, each with the wall time that it still needs to be
-    /// read, in microseconds.
-    pub(super) shown: [(String, f64); 2],
+    reading: Reading,
+    /// For how long time has run since the last move, in microseconds at the normal pace.
+    waited_us: f64,
     /// For how long nothing has happened, in microseconds of wall time.
     calm_us: f64,
     /// The part of a microsecond that the last frame left over, in virtual time.
     rest: f64,
     pub until: Until,
-    /// Whether time stops while there are two leaders.
-    pub(super) stops_at_two_leaders: bool,
+    /// Whether time stops at two leaders, or at the point of a scene.
+    pub(super) stops_at_point: bool,
     /// Whether the page has stopped time, rather than the visitor.
     pub(super) is_held: bool,
 }
@@ -52,13 +50,12 @@ impl Default for Playback {
             speed: SPEED,
             pace: 0,
             is_fixed: false,
-            told: None,
-            readable: None,
-            shown: Default::default(),
+            reading: Reading::default(),
+            waited_us: 0.0,
             calm_us: 0.0,
             rest: 0.0,
             until: Until::Leader,
-            stops_at_two_leaders: false,
+            stops_at_point: false,
             is_held: false,
         }
     }
@@ -72,7 +69,16 @@ impl Playback {
 
     /// How much virtual time passes in one unit of wall time.
     pub(super) fn rate(&self) -> f64 {
-        self.readable.unwrap_or(f64::from(self.speed).exp2()) * PACE_FACTOR.powi(self.pace)
+        self.reading.limit(f64::from(self.speed).exp2()) * self.pace_factor()
+    }
+
+    fn pace_factor(&self) -> f64 {
+        PACE_FACTOR.powi(self.pace)
+    }
+
+    /// Notes that time has run for `us` of wall time.
+    pub(super) fn wait(&mut self, us: f64) {
+        self.waited_us += us * self.pace_factor();
     }
 
     /// The time that is reached from `now` in `us` of wall time at the current speed.
@@ -83,8 +89,8 @@ impl Playback {
     }
 
     /// Sets a fixed speed, which no longer follows the events.
-    const fn fix_speed(&mut self, speed: i32) {
-        (self.speed, self.is_fixed, self.readable) = (speed, true, None);
+    fn fix_speed(&mut self, speed: i32) {
+        (self.speed, self.is_fixed, self.reading) = (speed, true, Reading::default());
     }
 
     /// Stops time until the visitor acts. The visitor's own pause lasts beyond that.
@@ -95,13 +101,18 @@ impl Playback {
 
     /// Forgets what belongs to the old run.
     pub(super) fn reset(&mut self) {
-        (self.stops_at_two_leaders, self.is_held, self.rest) = (false, false, 0.0);
-        (self.told, self.readable) = (None, None);
-        self.release_headline();
+        (self.stops_at_point, self.is_held, self.rest) = (false, false, 0.0);
+        self.leave_moment();
     }
 
-    /// Lets the headline follow at once, as it must when the visitor acts.
-    pub(super) fn release_headline(&mut self) {
-        self.shown.iter_mut().for_each(|it| it.1 = 0.0);
+    /// Forgets what was planned from the present moment, because time jumps.
+    fn leave_moment(&mut self) {
+        (self.reading, self.waited_us) = (Reading::default(), 0.0);
+    }
+
+    /// Notes a move. The page stopped time by itself, so it also lets it continue.
+    pub(super) const fn resume_after_move(&mut self) {
+        self.playing |= self.is_held;
+        (self.is_held, self.waited_us) = (false, 0.0);
     }
 }

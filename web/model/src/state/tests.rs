@@ -285,7 +285,7 @@ fn a_client_that_asks_again_is_told_the_end_and_the_change_is_made_once() {
     };
     assert!(matches!(end(&model, 1), CallEnd::Unknown { .. }));
     assert!(matches!(end(&model, 2), CallEnd::Returned { reply, .. } if reply.result.is_ok()));
-    let again = |event: &&std::rc::Rc<SimEvent>| {
+    let again = |event: &&Rc<SimEvent>| {
         let asked = ClientId(2);
         matches!(&event.what, EventDetail::Client { client, event: ClientEvent::CalledAgain { .. } } if *client == asked)
     };

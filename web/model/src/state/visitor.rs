@@ -3,8 +3,10 @@
 //!
 //! `OTTERKEEPER_VISITORS=2000 cargo test -p otterkeeper-web-model visitor` sends more of them.
 
+mod causes;
 mod headline;
 mod progress;
+mod scene;
 mod statements;
 mod truth;
 
@@ -40,8 +42,26 @@ impl Findings {
     fn look(&mut self, model: &Model) {
         if !model.course.shows_list() {
             for (kind, claim) in Truth::of(model).false_claims() {
-                self.add(model, kind, &claim);
+                self.add(model, &kind, &claim);
             }
+        }
+    }
+
+    /// Lets the visitor act, and checks that the headline above the raft answers.
+    fn act(&mut self, model: &mut Model, action: impl FnOnce(&mut Model)) {
+        let done = model.run.interventions().len();
+        action(model);
+        let press = model.run.interventions().iter().skip(done);
+        let press = Vec::from_iter(press.map(|one| one.intervention.clone()));
+        let is_told = !model.course.learning && !model.shows_tree();
+        let is_sound = model.planted().is_none() && model.broken_guarantee().is_none();
+        if is_told && is_sound && !press.is_empty() && !causes::is_answered(model, &press) {
+            let claim = format!("{} after {press:?}", model.headline().text);
+            self.add(
+                model,
+                "a move leaves an unrelated sentence standing",
+                &claim,
+            );
         }
     }
 
@@ -83,7 +103,8 @@ fn press_every_sequence(speed: i32, frames: u64) {
         let mut model = Model::first_screen(NODES, SEED);
         model.update(Travel::Speed(speed));
         for place in 0..4 {
-            model.update(button(&model, (sequence >> (2 * place)) & 3));
+            let action = button(&model, (sequence >> (2 * place)) & 3);
+            findings.act(&mut model, |model| model.update(action));
             model.update(Travel::Play(true));
             findings.watch(&mut model, frames);
         }
@@ -114,9 +135,11 @@ fn no_random_visitor_is_misled() {
         }
         for _ in 0..ACTIONS {
             match rng.below(20) {
-                0..8 if !model.course.learning => model.update(button(&model, rng.below(4))),
+                0..8 if !model.course.learning => findings.act(&mut model, |model| {
+                    model.update(button(model, rng.below(4)))
+                }),
                 0..8 => go_on(&mut model, &mut rng),
-                8..13 => use_a_menu(&mut model, &mut rng),
+                8..13 => findings.act(&mut model, |model| use_a_menu(model, &mut rng)),
                 13..16 => travel(&mut model, &mut rng),
                 16..19 => go_elsewhere(&mut model, &mut rng, &mut findings),
                 _ => follow_own_link(&mut model, &mut findings),
@@ -127,6 +150,51 @@ fn no_random_visitor_is_misled() {
         }
     }
     findings.assert_none();
+}
+
+/// These stay on the first screen, whose own pace shows every step, however short.
+#[test]
+fn every_move_of_a_random_visitor_gets_a_true_answer() {
+    let mut findings = Findings::default();
+    for seed in 0..visitors() / 2 {
+        let mut rng = Rng::new(seed);
+        let mut model = Model::first_screen(pick(&mut rng, [5, 5, 5, 3, 4, 7]), seed);
+        model.update(Travel::Pace(1));
+        for _ in 0..10 {
+            findings.act(&mut model, |model| match rng.below(10) {
+                0..4 => model.update(button(model, pick(&mut rng, [0, 1, 2, 2, 2, 3, 3]))),
+                4..8 => use_a_menu(model, &mut rng),
+                _ => draw_a_stroke(model, &mut rng),
+            });
+            findings.watch(&mut model, pick(&mut rng, [0, 3, 15, 40, 70]));
+        }
+    }
+    findings.assert_none();
+}
+
+/// Cuts up to four links, which mostly share a node, and sometimes only in one direction.
+fn draw_a_stroke(model: &mut Model, rng: &mut Rng) {
+    let nodes = Vec::from_iter(model.sim().nodes());
+    let leader = model.leader().filter(|_| rng.chance(600));
+    let center = leader.unwrap_or_else(|| pick(rng, nodes.clone()));
+    let (is_one_way, mut links) = (rng.chance(250), Vec::new());
+    for _ in 0..=rng.below(4) {
+        let from = if rng.chance(800) {
+            center
+        } else {
+            pick(rng, nodes.clone())
+        };
+        let to = pick(rng, nodes.iter().copied().filter(|id| *id != from));
+        let both = [(from, to), (to, from)];
+        if is_one_way {
+            links.push(pick(rng, both));
+        } else {
+            links.extend(both);
+        }
+    }
+    links.sort_unstable();
+    links.dedup();
+    model.update(Intervene::Cut(links));
 }
 
 fn visitors() -> u64 {
@@ -183,7 +251,12 @@ fn use_a_menu(model: &mut Model, rng: &mut Rng) {
         Intervene::TakeSnapshot.into(),
         Intervene::FreezeOrThawDisk.into(),
         Intervene::HealAll.into(),
-        Intervene::Cut(vec![(node, other), (other, node)]).into(),
+        Intervene::Cut(if node == other {
+            Vec::new()
+        } else {
+            vec![(node, other), (other, node)]
+        })
+        .into(),
         // It fails, and the logs have to say so.
         Client::Command("set -v 99 /otter never".into()).into(),
     ];

@@ -41,6 +41,7 @@ fn doings(model: &Model) -> Vec<String> {
 }
 
 fn follow_suggestion(model: &mut Model) {
+    wait(model);
     let done = model.run.interventions().len();
     match model.suggestion().unwrap() {
         "heal" => model.update(Intervene::Recover),
@@ -49,8 +50,19 @@ fn follow_suggestion(model: &mut Model) {
     assert!(model.run.interventions().len() > done, "a press was lost");
 }
 
+/// Plays until time stops or a move is suggested.
+fn wait(model: &mut Model) {
+    for _ in 0..400 {
+        if !model.playback.playing || model.suggestion().is_some() {
+            return;
+        }
+        model.frame(100.0);
+    }
+    panic!("nothing is suggested: {}", model.headline().text);
+}
+
 #[test]
-fn the_suggested_moves_reach_each_point_within_four_presses() {
+fn the_suggested_moves_stop_time_once_at_each_point_within_four_presses() {
     let points = [" took over ", "B is back", "became the master", "rejected"];
     for (scene, point) in boards::scenes().zip(points) {
         for (seed, pause) in (0..).zip([0, 30, 1_100, 2_900, 7_000]) {
@@ -59,25 +71,51 @@ fn the_suggested_moves_reach_each_point_within_four_presses() {
             model.reset(Run::of(settings, seed, Some(scene.key().into())));
             model.do_at_once(&scene.lesson.scenes[0].begin, 0);
             model.stage.is_tree = true;
-            let pass =
-                |it: &mut Model, ms| _ = it.run.advance(it.run.now() + Span::from_ms(ms), u64::MAX);
-            let is_told = |it: &Model| it.is_touched() && it.headline().text.contains(point);
-            pass(model, seed * 1_497);
+            model.pass(seed * 1_497);
             for _ in 0..4 {
-                if !is_told(model) {
+                if model.playback.playing {
+                    model.pass(pause);
                     follow_suggestion(model);
-                    pass(model, pause);
+                    wait(model);
                 }
             }
-            for ms in [9_000, 4_000] {
-                pass(model, ms);
-                assert!(
-                    is_told(model),
-                    "{point}, {pause}: {}",
-                    model.headline().text
-                );
-            }
+            let text = model.headline().text;
+            assert!(
+                !model.playback.playing && text.contains(point),
+                "{point}, {pause}: {text}"
+            );
+            model.update(Travel::Play(true));
+            (0..150).for_each(|_| model.frame(100.0));
+            assert!(model.playback.playing, "{point}, {pause}");
         }
+    }
+}
+
+#[test]
+fn nothing_is_suggested_during_an_election() {
+    let model = &mut opened("membership");
+    model.update(Intervene::KillLeader);
+    wait(model);
+    assert_eq!(
+        (model.leader().is_some(), model.suggestion()),
+        (true, Some("heal"))
+    );
+}
+
+#[test]
+fn the_queue_starts_with_three_jobs_and_is_never_empty() {
+    let model = &mut opened("queue");
+    let jobs = |model: &Model| {
+        model
+            .newest_tree()
+            .unwrap()
+            .children("/queue/entries")
+            .count()
+    };
+    assert_eq!(jobs(model), 3);
+    for _ in 0..300 {
+        model.pass(200);
+        assert!((1..=3).contains(&jobs(model)), "{:?}", model.run.now());
     }
 }
 
@@ -85,10 +123,15 @@ fn the_suggested_moves_reach_each_point_within_four_presses() {
 fn a_press_during_a_handover_hits_the_next_holder() {
     for (scene, name, point) in [
         ("lock", "freeze-holder", "still believes"),
-        ("queue", "kill-worker", "took over"),
+        ("queue", "kill-worker", "B was killed"),
     ] {
         for events in [0, 3, 10, 30] {
             let model = &mut opened(scene);
+            if scene == "queue" {
+                // With both workers, one of them is always busy.
+                model.update(Client::Kill(A));
+                model.pass(10_000);
+            }
             while !model.meant(&format!("awake /{scene} kill")).is_empty() {
                 model.run.step();
             }
@@ -100,8 +143,7 @@ fn a_press_during_a_handover_hits_the_next_holder() {
                     .any(|it| it.id == name && it.is_possible)
             );
             press(model, name);
-            model.pass(10_000);
-            assert!(model.headline().text.contains(point), "{scene} {events}");
+            tells(model, &[point]);
         }
     }
 }
@@ -174,21 +216,27 @@ fn znodes_opens_a_scene_after_a_write() {
 #[test]
 fn a_new_job_rings_a_bell_and_a_dead_workers_job_is_taken_over() {
     let model = &mut opened("queue");
-    assert_eq!(doings(model)[..2], ["working on job1", "waiting for work"]);
+    assert_eq!(doings(model)[..2], ["working on job1", "working on job2"]);
     assert_eq!(
         model.znode_name(&model.tree_layout().0.boxes[2].path),
         "job1"
     );
+    // Only an idle worker waits for the bell.
+    let is_idle = |model: &Model| doings(model).contains(&"waiting for work".into());
+    assert!((0..100).any(|_| {
+        model.pass(100);
+        is_idle(model)
+    }));
     press(model, "put");
-    let rings = (0..40).filter(|_| {
+    let rings = (0..60).filter(|_| {
         model.frame(100.0);
         is_ringing(model)
     });
     assert!(rings.count() >= 5);
     press(model, "kill-worker");
-    tells(model, &["A was killed", "B took over job1"]);
+    tells(model, &["was killed", "took over"]);
     model.update(Intervene::Recover);
-    tells(model, &["A took"]);
+    tells(model, &["reconnected", " took "]);
 }
 
 fn is_ringing(model: &Model) -> bool {
@@ -242,8 +290,7 @@ fn the_lock_passes_round_and_a_stale_token_is_rejected() {
         (storage.value, storage.write.unwrap().0),
         (value, News::Rejected)
     );
-    model.pass(20_000);
-    assert_eq!(model.storages().remove(0).write.unwrap().0, News::Rejected);
+    assert!(!model.playback.playing);
 }
 
 #[test]

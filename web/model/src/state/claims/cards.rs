@@ -151,26 +151,14 @@ impl Model {
     pub(crate) fn client_events(
         &self,
     ) -> impl DoubleEndedIterator<Item = (ClientId, &ClientEvent)> {
-        let (recent, kept) = if self.scene().is_some() {
+        let recent = if self.scene().is_some() {
             let (journal, now) = (self.run.journal(), self.sim().now());
-            let old = journal.partition_point(|it| now.since(it.time) > RECENT);
-            (&journal[old..], self.aftermath_of_move().0)
+            &journal[journal.partition_point(|it| now.since(it.time) > RECENT)..]
         } else {
             let last = self.run.interventions().last().map(|one| one.event);
-            (self.run.journal_after(last.unwrap_or(u64::MAX)), &[][..])
+            self.run.journal_after(last.unwrap_or(u64::MAX))
         };
-        // A rejected write stays in sight for as long as the headline tells of it.
-        let rejected = kept.iter().filter(|it| {
-            let event = client_event(&it.what).map(|it| it.1);
-            matches!(
-                event,
-                Some(ClientEvent::Stored {
-                    refused: Some(_),
-                    ..
-                })
-            )
-        });
-        let events = recent.iter().chain(rejected).rev();
+        let events = recent.iter().rev();
         events.filter_map(|event| client_event(&event.what))
     }
 

@@ -1,18 +1,18 @@
-//! How far an election has come, for the line under the headline.
+//! How far an election has come, and why the last leader went.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use otterkeeper_sim::base::id::{NodeId, Term};
-use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::cluster_view::{ClusterView, leader};
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role, RoleReason, VoteRefusal};
+use otterkeeper_sim::sim::{EventDetail, SimEvent};
 
-use otterkeeper_sim::raft::note::{Note as RaftNote, Role, RoleReason};
-
-use crate::state::observed::majority::islands;
-use crate::state::{Model, raft_note, together};
+use crate::state::observed::last_move::MoveKind;
+use crate::state::observed::majority::{reached_by, working_leader};
+use crate::state::{Model, is_up, new_role, raft_note, together};
 
 /// How many terms without a winner are told step by step.
-const TERMS: u64 = 2;
-/// For how many events the end of a stage is looked for.
-const EVENTS: usize = 500;
+const TERMS: usize = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Ballot {
@@ -21,58 +21,77 @@ pub(crate) enum Ballot {
     PreVote,
     /// The newest term has one candidate.
     Asks(NodeId, Term),
+    /// The same in a handover, for which no ring has run out.
+    Successor(NodeId, Term),
+    /// The only candidate can no longer win.
+    Refused(NodeId, Refusal),
     Rivals(Term),
     /// Several candidates share the newest term's votes so that none of them can win.
-    Tie(Term),
+    Tie,
 }
 
-impl Ballot {
-    /// `None` if there is a leader, or no majority of `all` voters to elect one.
-    fn of(cluster: &dyn ClusterView, all: usize) -> Option<Self> {
-        if leader(cluster).is_some() {
-            return None;
-        }
-        let voters = together(cluster).into_iter();
-        let voters = Vec::from_iter(voters.filter_map(|id| cluster.member(id)));
-        let term = voters.iter().map(|it| it.term).max();
-        let term = term.filter(|_| 2 * voters.len() > all)?;
-        let current = voters.iter().filter(|it| it.term == term);
-        let votes = Vec::from_iter(current.clone().filter_map(|it| it.voted_for));
-        let can_win = |id: &NodeId| {
-            let own = votes.iter().filter(|it| *it == id).count();
-            2 * (own + voters.len() - votes.len()) > all
-        };
-        let candidates = current.filter(|it| it.role == Role::Candidate);
-        Some(match Vec::from_iter(candidates)[..] {
-            [] if voters.iter().any(|it| it.role == Role::PreCandidate) => Self::PreVote,
-            [] => Self::Silence,
-            [one] => Self::Asks(one.id, term),
-            // A node that is cut off now may have voted before.
-            _ if votes.iter().any(can_win) || islands(cluster).len() > 1 => Self::Rivals(term),
-            _ => Self::Tie(term),
-        })
-    }
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Refusal {
+    LeaderAlive,
+    LogBehind,
+}
+
+/// The end of a leadership that its node has outlived.
+#[derive(Clone, Copy)]
+pub(crate) struct StepDown {
+    pub(crate) node: NodeId,
+    /// The node's term afterwards.
+    pub(crate) term: Term,
+    pub(crate) why: RoleReason,
+    pub(crate) event: u64,
 }
 
 impl Model {
     /// The state of the election, if it is one to tell. Real nodes do not report their votes.
     pub(crate) fn ballot(&self) -> Option<Ballot> {
         let sim = Some(self.sim()).filter(|_| self.is_simulated())?;
-        let ballot = Ballot::of(sim, self.voters().len())?;
-        let mut newest = None;
-        for event in self.run.journal().iter().rev() {
-            let Some((_, &RaftNote::Role { role, term, why })) = raft_note(&event.what) else {
-                continue;
-            };
-            match role {
-                Role::Leader => break,
-                // In a handover no ring has run out.
-                Role::Candidate if why == RoleReason::Asked => return None,
-                Role::Candidate if term.0 + TERMS <= *newest.get_or_insert(term.0) => return None,
-                _ => {}
-            }
+        let group = together(sim);
+        if self.working_leader().is_some() || 2 * group.len() <= self.voters().len() {
+            return None;
         }
-        Some(ballot)
+        let events = self.run.journal_after(self.election_start());
+        let campaigns = events
+            .iter()
+            .filter_map(|event| match raft_note(&event.what)? {
+                (node, &RaftNote::Role { role, term, why }) if role == Role::Candidate => {
+                    group.contains(&node).then_some((node, term, why))
+                }
+                _ => None,
+            });
+        let campaigns = Vec::from_iter(campaigns);
+        if BTreeSet::from_iter(campaigns.iter().map(|campaign| campaign.1)).len() > TERMS {
+            return None;
+        }
+        let Some(&(node, term, why)) = campaigns.last() else {
+            return self.before_campaign(&group);
+        };
+        let views = Vec::from_iter(group.iter().filter_map(|id| sim.node(*id)));
+        let in_term = views.iter().filter(|view| view.term() == term);
+        let rivals = in_term
+            .clone()
+            .filter(|view| view.voted_for() == Some(view.id()));
+        let is_open = rivals
+            .clone()
+            .any(|rival| self.can_win(rival.id(), term, events));
+        let has_rivals = rivals.count() > 1;
+        // A node that has not heard of this term could still campaign in it.
+        if has_rivals && !is_open && in_term.count() == views.len() {
+            return Some(Ballot::Tie);
+        } else if has_rivals {
+            return Some(Ballot::Rivals(term));
+        }
+        let mut refused = refusals(events, node).filter(|refusal| refusal.1 == term);
+        match refused.next() {
+            Some((_, _, refusal)) if !is_open => Some(Ballot::Refused(node, refusal)),
+            _ if !self.is_candidate(node, term) => self.before_campaign(&group),
+            _ if why == RoleReason::Asked => Some(Ballot::Successor(node, term)),
+            _ => Some(Ballot::Asks(node, term)),
+        }
     }
 
     pub(crate) fn ballot_text(&self, ballot: Ballot) -> String {
@@ -80,17 +99,132 @@ impl Model {
             Ballot::Silence => ("news-silence", 0, 0),
             Ballot::PreVote => ("news-pre-vote", 0, 0),
             Ballot::Asks(node, term) => ("news-asks", node.0, term.0),
+            Ballot::Successor(node, term) => ("news-successor", node.0, term.0),
+            Ballot::Refused(node, Refusal::LeaderAlive) => ("news-ignored", node.0, 0),
+            Ballot::Refused(node, Refusal::LogBehind) => ("news-log-behind", node.0, 0),
             Ballot::Rivals(term) => ("news-rivals", 0, term.0),
-            Ballot::Tie(_) => ("news-tie-why", 0, 0),
+            Ballot::Tie => ("news-tie-why", 0, 0),
         };
-        let numbers = args![node, term];
-        self.words.with(key, &numbers)
+        self.words.with(key, &args![node, term])
     }
 
-    /// How long the election stays as it is if the visitor does nothing, as a copy of it shows.
-    pub(crate) fn lasts(&self, ballot: Ballot) -> Option<Span> {
-        let (mut copy, all) = (self.sim().clone(), self.voters().len());
-        (0..EVENTS).find(|_| copy.step_event() && Ballot::of(&copy, all) != Some(ballot))?;
-        Some(copy.now().since(self.sim().now()))
+    /// The latest step-down of this node, unless it has won an election since.
+    pub(crate) fn step_down_of(&self, id: NodeId) -> Option<StepDown> {
+        let mut next = None;
+        for event in self.run.journal().iter().rev() {
+            match raft_note(&event.what) {
+                Some((node, &RaftNote::Role { role, term, why })) if node == id => {
+                    if role == Role::Leader {
+                        return next;
+                    }
+                    let event = event.number;
+                    next = Some(StepDown {
+                        node,
+                        term,
+                        why,
+                        event,
+                    });
+                }
+                _ if has_died(event, id) => next = None,
+                _ => {}
+            }
+        }
+        None
     }
+
+    /// The winner of the latest election, and the number of that event.
+    pub(crate) fn last_winner(&self) -> Option<(NodeId, u64)> {
+        let mut events = self.run.journal().iter().rev();
+        events.find_map(|event| match new_role(&event.what)? {
+            (node, Role::Leader, _) => Some((node, event.number)),
+            _ => None,
+        })
+    }
+
+    /// The event after which campaigns count. The requests of earlier ones were lost or ignored.
+    fn election_start(&self) -> u64 {
+        let winner = self.last_winner();
+        let deposed = winner.and_then(|(node, _)| self.step_down_of(node));
+        let deposed = deposed.filter(|end| end.why == RoleReason::HigherTerm);
+        let trigger = self.last_move().filter(|last| {
+            last.kind == MoveKind::Repair
+                || working_leader(&last.before, self.voters().len()).is_some()
+        });
+        let events = [
+            winner.map(|(_, event)| event),
+            deposed.map(|end| end.event),
+            trigger.map(|last| last.event),
+        ];
+        events.into_iter().flatten().max().unwrap_or(0)
+    }
+
+    /// `None` while heartbeats still arrive, as they do if only the replies are lost.
+    fn before_campaign(&self, group: &[NodeId]) -> Option<Ballot> {
+        let sim = self.sim();
+        let has_role = |id: NodeId, role| sim.node(id).is_some_and(|view| view.role() == role);
+        if group.iter().any(|id| has_role(*id, Role::PreCandidate)) {
+            return Some(Ballot::PreVote);
+        }
+        let is_heard = |from: NodeId| group.iter().any(|to| from == *to || is_up(sim, from, *to));
+        let mut running = sim.nodes().filter(|id| !sim.is_paused(*id));
+        (!running.any(|id| has_role(id, Role::Leader) && is_heard(id))).then_some(Ballot::Silence)
+    }
+
+    fn is_candidate(&self, id: NodeId, term: Term) -> bool {
+        let view = self.sim().node(id);
+        view.is_some_and(|view| view.role() == Role::Candidate && view.term() == term)
+    }
+
+    /// Whether the votes that a candidate has, and those that it may still get, are a majority.
+    fn can_win(&self, candidate: NodeId, term: Term, events: &[Rc<SimEvent>]) -> bool {
+        let sim = self.sim();
+        let reached = reached_by(sim, candidate);
+        let has_refused = |id| refusals(events, candidate).any(|no| (no.0, no.1) == (id, term));
+        let may_grant = |id: &NodeId| {
+            let running = sim.node(*id).map(|view| (view.term(), view.voted_for()));
+            let stored = sim
+                .disk(*id)
+                .map(|disk| (disk.vote.term, disk.vote.voted_for));
+            match running.or(stored) {
+                Some((own, Some(choice))) if own == term => choice == candidate,
+                Some((own, _)) if own <= term => reached.contains(id) && !has_refused(*id),
+                // It may have voted before it moved on.
+                _ => true,
+            }
+        };
+        let voters = self.voters();
+        self.is_candidate(candidate, term)
+            && 2 * voters.iter().filter(|id| may_grant(id)).count() > voters.len()
+    }
+}
+
+/// The voters that have refused a candidate for a reason other than their own vote or term.
+pub(super) fn refusals(
+    events: &[Rc<SimEvent>],
+    id: NodeId,
+) -> impl Iterator<Item = (NodeId, Term, Refusal)> {
+    events.iter().filter_map(move |event| {
+        let (
+            voter,
+            &RaftNote::Voted {
+                candidate,
+                term,
+                refused,
+                ..
+            },
+        ) = raft_note(&event.what)?
+        else {
+            return None;
+        };
+        let refusal = match refused.filter(|_| candidate == id)? {
+            VoteRefusal::LeaderAlive { .. } | VoteRefusal::Promised { .. } => Refusal::LeaderAlive,
+            VoteRefusal::LogBehind { .. } => Refusal::LogBehind,
+            VoteRefusal::OldTerm { .. } | VoteRefusal::VotedFor { .. } => return None,
+        };
+        Some((voter, term, refusal))
+    })
+}
+
+fn has_died(event: &SimEvent, id: NodeId) -> bool {
+    matches!(event.what, EventDetail::Died { node, .. } if node == id)
 }

@@ -1,15 +1,11 @@
-//! What has just happened, in one sentence.
+//! What has just happened, and which button to press next.
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{SimAction, TimedAction};
 
-use super::aftermath::Aftermath;
-use super::election::Ballot;
-use crate::i18n::Word;
+use super::narration::Narration;
 use crate::sentence;
-use crate::state::observed::majority::reached_by;
-use crate::state::{Chronicle, Deed, Model, Outcome, together};
+use crate::state::{Model, together};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Move {
@@ -62,232 +58,78 @@ impl Model {
         }
     }
 
-    /// Has time stop at two leaders if this moment lies in a split with a write on each side,
-    /// as *Split network* makes it. A link, a rewind or a redo can lead there too.
-    pub(crate) fn await_two_leaders(&mut self) {
-        let done = self.run.interventions();
-        let is_cut = |it: &&TimedAction| matches!(it.intervention, SimAction::Cut { .. });
-        let is_staged = done.iter().rfind(is_cut).is_some_and(|cut| {
-            let mut along = done.iter().filter(|it| it.time == cut.time);
-            along.any(|it| matches!(it.intervention, SimAction::Client { .. }))
-        });
-        self.playback.stops_at_two_leaders =
-            is_staged && !self.course.learning && !self.is_climax();
-    }
-
-    /// Whether there are two leaders, and the picture will not get better: the new one has confirmed a write, or the old
-    /// one is about to step down.
-    pub(crate) fn is_climax(&self) -> bool {
-        let cluster = self.cluster();
-        // A visitor who has healed the network already does not want time to stop.
-        let old = self.old_leader().filter(|_| 1 < self.islands().len());
-        let Some(old) = old.and_then(|id| cluster.member(id)) else {
-            return false;
-        };
-        let until_next = self.run.next_event().map(|next| next.since(cluster.now()));
-        let is_due = old.election_timer.1 <= cluster.clock(old.id) + until_next.unwrap_or_default();
-        // The first quorum check after a split may still count replies from before it.
-        let steps_down = is_due && {
-            let mut next = self.sim().clone();
-            next.step_event();
-            next.node(old.id).is_none_or(|it| it.role() != Role::Leader)
-        };
-        let write = self.newest_write(self.leader().as_slice());
-        let call = write
-            .filter(|it| it.id.term > old.term)
-            .map(|it| (format!("set {}", it.value), Outcome::Accepted));
-        steps_down || call.is_some() && self.guests().iter().any(|it| self.last_call(it.id) == call)
-    }
-
     pub fn headline(&self) -> Headline {
+        let narration = self.narration();
+        let is_tree = self.shows_tree() && self.working_leader().is_some();
+        let is_alarm = self.broken_guarantee().is_some();
+        let is_paused = !self.playback.playing && self.shown_dev().is_none() && !is_alarm;
+        let mut parts = vec![narration.detail, narration.extra];
+        if is_paused && is_tree && !self.playback.is_held {
+            parts.clear();
+        }
+        if is_paused && (is_tree || narration.is_step) {
+            parts.push(self.words.get("news-paused"));
+        }
+        parts.retain(|part| !part.is_empty());
+        let is_due = !narration.is_step || self.has_waited_in_vain();
+        Headline {
+            text: narration.text,
+            node: narration.node,
+            detail: parts.join(" "),
+            next: (is_due && !is_tree && !is_alarm)
+                .then(|| self.next_move())
+                .flatten(),
+            invites: narration.invites,
+        }
+    }
+
+    pub(crate) fn narration(&self) -> Narration {
         let words = &self.words;
-        let plain = |text, detail| Headline {
-            text,
-            node: None,
-            detail,
-            next: None,
-            invites: false,
-        };
         if let Some(guarantee) = self.broken_guarantee() {
             let name = sentence::guarantee(words, guarantee);
             let names = args![name, promise = sentence::promise(words, guarantee)];
             let [text, detail] =
-                ["news-broken", "news-broken-what"].map(|it| words.with(it, &names));
-            return plain(text, detail);
+                ["news-broken", "news-broken-what"].map(|key| words.with(key, &names));
+            return Narration::new(text, detail);
         }
-        let is_led = self
-            .leader()
-            .is_some_and(|id| !self.cluster().is_paused(id) && self.reaches_majority(id));
-        if !self.shows_tree() || !is_led {
-            return self.headline_of_raft();
+        if !self.shows_tree() || self.working_leader().is_none() {
+            return self.raft_narration();
         }
-
-        let news = self.application_news();
-        let (text, detail) = news.unwrap_or_else(|| {
+        self.application_news().unwrap_or_else(|| {
             let has_killed = self.tree_layout().1.iter().any(|guest| guest.is_gone);
             let advice = if has_killed {
                 "news-click-killed"
             } else {
                 "news-click-client"
             };
-            (words.get("news-tree"), words.get(advice))
-        });
-        if !self.playback.playing {
-            return plain(text, words.get("news-paused"));
-        }
-        let held = |(shown, left): &(String, f64)| (*left > 0.0).then(|| shown.clone());
-        let [old_text, old_detail] = self.playback.shown.each_ref().map(held);
-        plain(old_text.unwrap_or(text), old_detail.unwrap_or(detail))
+            Narration::new(words.get("news-tree"), words.get(advice))
+        })
     }
 
-    fn headline_of_raft(&self) -> Headline {
+    /// The button that leads on through the first screen's story.
+    pub(super) fn next_move(&self) -> Option<Move> {
         let (cluster, chronicle) = (self.cluster(), self.chronicle());
-        let (reach, all) = (together(cluster), self.voters().len());
-        let members = cluster.members().into_iter();
-        let cheat = members.clone().find(|id| self.commits_alone(*id));
-        let crowns = members
-            .filter_map(|id| cluster.member(id))
-            .filter(|it| it.role == Role::Leader)
-            .count();
-        let (leader, old) = (self.leader(), self.old_leader());
-        let is_split = 1 < self.islands().len();
-        let has_written = || {
-            self.guests()
-                .iter()
-                .any(|it| self.last_call(it.id).is_some())
-        };
-        let in_split = match is_split && !has_written() {
-            true => Move::Write,
-            false => Move::Heal,
-        };
-        // The tree has no rings for these sentences to point at.
-        let ballot = self.ballot().filter(|_| !self.shows_tree());
-        let (key, node, detail, next) = match leader {
-            _ if all == 0 => ("news-connecting", None, "", None),
-            _ if cheat.is_some() => ("news-cheats", cheat, "news-cheats-why", Some(in_split)),
-            _ if 2 * reach.len() <= all => {
-                ("news-no-majority", None, "news-too-few", Some(Move::Heal))
-            }
-            None if matches!(ballot, Some(Ballot::Tie(_))) => ("news-tie", None, "", None),
-            None => match chronicle.cause {
-                Some((Deed::Killed(id), _)) => ("news-down", Some(id), "news-voting", None),
-                _ => ("news-no-leader", None, "news-voting", None),
-            },
-            Some(id) if cluster.is_paused(id) => ("news-frozen", leader, "news-waiting", None),
-            Some(id) if !self.reaches_majority(id) => {
-                let next = is_split.then_some(in_split);
-                ("news-cut-off", leader, "news-waiting", next)
-            }
-            Some(_) if crowns > 2 => ("news-many-leaders", leader, "news-old", Some(in_split)),
-            Some(_) if old.is_some() => ("news-two-leaders", leader, "news-old", Some(in_split)),
-            Some(_) if is_split => ("news-majority", leader, "news-minority", Some(in_split)),
-            Some(id) => return self.calm_headline(id, &chronicle),
-        };
-        let numbers = args![
-            node = node.map_or(0, |id| id.0),
-            old = old.map_or(0, |id| id.0),
-            up = reach.len() as u64,
-            all = all as u64,
-            need = all as u64 / 2 + 1
-        ];
-        let stands_still = !self.playback.playing
-            && self.shown_dev().is_none()
-            && (next.is_none() || key == "news-cut-off");
-        let paused = self.words.get("news-paused");
-        let detail = match ballot.map(|it| self.ballot_text(it)) {
-            // A visitor may have paused in order to read it.
-            Some(told) if stands_still => format!("{told} {paused}"),
-            Some(told) => told,
-            None if stands_still => paused,
-            None => self.words.with(detail, &numbers),
-        };
-        Headline {
-            text: self.words.with(key, &numbers),
-            node,
-            detail,
-            next,
-            invites: false,
-        }
-    }
-
-    /// The headline while the raft is whole and has one leader.
-    fn calm_headline(&self, leader: NodeId, chronicle: &Chronicle) -> Headline {
-        let cluster = self.cluster();
-        let voters = self.voters();
-        let reach = voters
+        let (connected, all) = (together(cluster).len(), self.voters().len());
+        let is_split = self.islands().len() > 1;
+        let has_written = self
+            .guests()
             .iter()
-            .map(|id| reached_by(cluster, *id).len())
-            .min()
-            .unwrap_or(0);
-        let is_broken = reach < voters.len();
-        let is_torn = self.repairs() == [SimAction::HealAll];
-        let election = chronicle.elections.last().filter(|it| it.winner == leader);
-        let took = election.and_then(|election| match election.after? {
-            (deed @ Deed::Killed(_), at) if chronicle.last == Some(deed) => {
-                Some(election.at.saturating_sub(at))
-            }
-            _ => None,
-        });
-        let dev = self.shown_dev();
-        let key = match chronicle.last {
-            // The page only samples real nodes, so it cannot time their election.
-            _ if took.is_some() && dev.is_some() => "news-took-over",
-            _ if took.is_some() => "news-took-over-in",
-            None if dev.is_some() => "news-first-real",
-            None => "news-first",
-            Some(Deed::Healed) if !is_broken => "news-whole",
-            Some(_) => "news-leads",
-        };
-        let next = match chronicle.last {
+            .any(|guest| self.last_call(guest.id).is_some());
+        let has_cheat = cluster
+            .members()
+            .into_iter()
+            .any(|id| self.commits_alone(id));
+        let is_broken = !self.repairs().is_empty();
+        Some(match chronicle.last {
+            _ if is_split && !has_written && (has_cheat || 2 * connected > all) => Move::Write,
+            _ if is_split || self.old_leader().is_some() => Move::Heal,
+            _ if self.working_leader().is_none() => return is_broken.then_some(Move::Heal),
             None => Move::Kill,
-            Some(_) if is_broken && together(cluster).len() <= voters.len() / 2 + 1 => Move::Heal,
+            Some(_) if is_broken && connected <= all / 2 + 1 => Move::Heal,
             Some(_) if !chronicle.was_cut => Move::Split,
             Some(_) if is_broken => Move::Heal,
             Some(_) => Move::Write,
-        };
-        let demo = dev.and_then(|dev| dev.demo.as_ref());
-        let measured = demo.and_then(|demo| Some((demo.lost?, demo.gap_ms)));
-        let kept = self
-            .held_by(leader)
-            .filter(|value| self.last_confirmed().as_ref() == Some(value));
-        let detail = match (chronicle.last, measured) {
-            (None, _) if dev.is_some() => "news-real",
-            (None, _) => "news-simulated",
-            (_, Some((0, None))) => "news-all-there",
-            (_, Some((0, _))) => "news-none-lost",
-            (_, Some(_)) => "news-lost",
-            _ if key == "news-took-over-in" && kept.is_some() => "news-won-and-kept",
-            _ if key == "news-took-over-in" => "news-won",
-            _ if kept.is_some() && dev.is_none() => "news-kept",
-            _ if next == Move::Split => "news-try-split",
-            _ if is_torn => "news-try-links",
-            _ if is_broken => "news-try-heal",
-            _ => "news-try-write",
-        };
-        let invites = matches!(key, "news-first" | "news-whole") && dev.is_none();
-        let (key, detail, value) = match self.aftermath(leader) {
-            Some(Aftermath::Discarded(value)) => ("news-discarded", "news-never-confirmed", value),
-            Some(Aftermath::Retried(value)) => ("news-retried", "news-retry-why", value),
-            None => (key, detail, kept.unwrap_or_default()),
-        };
-        let (lost, gap) = measured.unwrap_or_default();
-        let words = args![
-            node = leader,
-            all = voters.len() as u64,
-            need = voters.len() as u64 / 2 + 1,
-            term = election.map_or(0, |it| it.term.0),
-            ms = took.unwrap_or_default(),
-            gap = gap.unwrap_or_default(),
-            lost = Word::Count(lost),
-            value
-        ];
-        Headline {
-            text: self.words.with(key, &words),
-            node: Some(leader),
-            detail: self.words.with(detail, &words),
-            next: Some(next),
-            invites,
-        }
+        })
     }
 }
 
@@ -295,7 +137,7 @@ impl Model {
 mod tests {
     use super::*;
     use crate::i18n::Lang;
-    use crate::state::{Client, Intervene, Travel};
+    use crate::state::{Client, Deed, Intervene, Outcome, Travel};
     use otterkeeper_sim::base::time::Span;
 
     /// Plays until the headline begins or ends with these words.
@@ -311,7 +153,7 @@ mod tests {
     }
 
     fn outcomes(model: &mut Model) -> Vec<(String, Outcome)> {
-        (0..600).for_each(|_| model.frame(16.0));
+        (0..300).for_each(|_| model.frame(100.0));
         let guests = model.guests().into_iter();
         guests.filter_map(|it| model.last_call(it.id)).collect()
     }
@@ -350,6 +192,7 @@ mod tests {
         assert_eq!(model.held_by(second.unwrap()).unwrap(), "kelp");
 
         model.update(Intervene::Recover);
+        watch(&mut model, "was discarded");
         model.update(Intervene::Recover);
         assert!(watch(&mut model, "whole again").invites);
         let elections = model.chronicle().elections;

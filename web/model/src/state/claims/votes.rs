@@ -48,7 +48,10 @@ impl Model {
         let latest = journal.take_while(|event| event.time == now);
         let mut roles = latest.filter_map(|event| new_role(&event.what));
         let has_just_won = roles.any(|(node, role, ..)| (node, role) == (leader, Role::Leader));
-        has_just_won.then_some(leader)
+        if has_just_won || self.course.learning {
+            return has_just_won.then_some(leader);
+        }
+        self.narration().winner
     }
 
     /// The votes that candidates have been given by others, if time stands still.

@@ -14,7 +14,8 @@ const DRAWS: usize = 16;
 /// For how many events a trial is followed.
 const EVENTS: u64 = 1_000;
 
-/// How long to wait before `split`, and what to add to it, for `writer` to get its reply while the old leader still leads.
+/// How long to wait before `split`, and what to add to it, for `writer` to get its reply, and its
+/// side the value, while the old leader still leads.
 /// If all timeouts of the `majority` are too long, one of its nodes is made to time out, which has it draw a new one. If
 /// nothing helps, the split stays as it is.
 pub(crate) fn rehearse(
@@ -41,7 +42,11 @@ pub(crate) fn rehearse(
             if !trial.step_event() || !old.is_some_and(|id| leads(&trial, id)) {
                 break;
             }
-            if trial.clients().any(|it| it.id == writer && it.pending == 0) {
+            let is_answered = trial
+                .clients()
+                .any(|view| view.id == writer && view.pending == 0);
+            let mut side = majority.iter().filter_map(|id| trial.node(*id));
+            if is_answered && side.all(|view| view.applied() == trial.committed()) {
                 return true;
             }
         }

@@ -84,7 +84,7 @@ impl Chronicle {
 
 /// The chronicle of a branch up to an event. The journal is long, and several parts of the page ask
 /// at every drawing.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Chronicled {
     branch: usize,
     event: u64,

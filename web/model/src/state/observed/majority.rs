@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
+use otterkeeper_sim::cluster_view::{ClusterView, MemberView, leader};
 use otterkeeper_sim::raft::note::Role;
 
 use crate::state::Model;
@@ -35,29 +35,37 @@ pub fn votes(cluster: &dyn ClusterView, id: NodeId) -> bool {
     cluster.member(id).is_some_and(may_vote) && !cluster.is_paused(id)
 }
 
-/// The most voters that one of them reaches in both directions, itself included. Without a majority among them there can be
-/// no leader.
+/// The voters that count as connected: those that a working leader reaches, or else the most that
+/// any voter does. Without a majority among them there can be no leader.
 pub fn together(cluster: &dyn ClusterView) -> Vec<NodeId> {
-    let voters = cluster
-        .members()
-        .into_iter()
-        .filter(|id| votes(cluster, *id));
+    let members = cluster.members();
+    if let Some(leader) = working_leader(cluster, members.len()) {
+        return reached_by(cluster, leader);
+    }
+    let voters = members.into_iter().filter(|id| votes(cluster, *id));
     let groups = voters.map(|id| reached_by(cluster, id));
     groups.max_by_key(Vec::len).unwrap_or_default()
 }
 
+/// The newest leader, if it runs and reaches a majority of `all` voters.
+pub(crate) fn working_leader(cluster: &dyn ClusterView, all: usize) -> Option<NodeId> {
+    leader(cluster).filter(|id| !cluster.is_paused(*id) && 2 * reached_by(cluster, *id).len() > all)
+}
+
 /// The voters that a node reaches in both directions, itself included.
 pub(crate) fn reached_by(cluster: &dyn ClusterView, id: NodeId) -> Vec<NodeId> {
-    let passes = |from, to| {
-        cluster
-            .link(from, to)
-            .is_none_or(|link| link.up && !link.clogged)
-    };
     let mut voters = cluster.members();
     voters.retain(|&other| {
-        (other == id || passes(id, other) && passes(other, id)) && votes(cluster, other)
+        let talks = passes(cluster, id, other) && passes(cluster, other, id);
+        (other == id || talks) && votes(cluster, other)
     });
     voters
+}
+
+/// Whether messages get through in this direction.
+pub(crate) fn passes(cluster: &dyn ClusterView, from: NodeId, to: NodeId) -> bool {
+    let link = cluster.link(from, to);
+    link.is_none_or(|link| link.up && !link.clogged)
 }
 
 impl Model {
@@ -72,6 +80,10 @@ impl Model {
             Some(voters) if self.is_simulated() && !voters.is_empty() => voters.to_vec(),
             _ => self.cluster().members(),
         }
+    }
+
+    pub(crate) fn working_leader(&self) -> Option<NodeId> {
+        working_leader(self.cluster(), self.voters().len())
     }
 
     pub(crate) fn reaches_majority(&self, id: NodeId) -> bool {
@@ -100,6 +112,14 @@ mod tests {
         assert_eq!(count("split 1,2 3,4,5"), 3);
         assert_eq!(count("heal"), 5);
         assert_eq!(count("kill 2"), 4);
+    }
+
+    #[test]
+    fn nodes_that_cannot_hear_the_leader_do_not_count_as_connected() {
+        let mut model = Model::first_screen(5, 42);
+        assert_eq!(model.leader(), Some(NodeId(3)));
+        model.update(Intervene::Script("cut 3->4;cut 3->5".into()));
+        assert_eq!(together(model.cluster()), [1, 2, 3].map(NodeId));
     }
 
     #[test]

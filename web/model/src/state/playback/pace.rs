@@ -5,9 +5,7 @@ use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{End, Packet, PacketBody};
 
-use super::PACE_FACTOR;
 use crate::message::shape;
-use crate::state::claims::headline::Headline;
 use crate::state::claims::label;
 use crate::state::{Model, is_heartbeat, new_role, together};
 
@@ -34,8 +32,6 @@ const CALM_US: f64 = 350_000.0;
 const ROUNDS: usize = 2;
 /// How often a leader must have been silent for its followers to count as waiting.
 const BEATS: u64 = 2;
-/// How long it takes to read a word, in microseconds: 200 words a minute.
-const WORD_US: f64 = 300_000.0;
 
 impl Model {
     /// Whether the run is too fast to follow single values.
@@ -49,7 +45,7 @@ impl Model {
         if self.playback.is_fixed {
             return;
         }
-        self.leave_time_to_read();
+        self.leave_time_to_read(us);
         let busy = self.busy();
         self.playback.calm_us = match busy {
             None => self.playback.calm_us + us,
@@ -68,37 +64,6 @@ impl Model {
             None if self.shows_heartbeats() => TIMERS,
             None => (TIMERS + (self.playback.calm_us / CALM_US) as i32).min(NOTHING),
         });
-    }
-
-    /// Spreads each stage of an election over the time that it takes to read its sentence.
-    fn leave_time_to_read(&mut self) {
-        let is_shown = !self.ui.more && !self.course.learning && !self.shows_tree();
-        let ballot = is_shown.then(|| self.ballot()).flatten();
-        let told = ballot.map(|it| (it, self.run.interventions().len()));
-        if core::mem::replace(&mut self.playback.told, told) != told {
-            self.playback.readable = ballot.and_then(|ballot| {
-                // One more word's time lets the eye find the new sentence.
-                let words = self.ballot_text(ballot).split(' ').count() + 1;
-                Some(self.lasts(ballot)?.0.max(1) as f64 / (words as f64 * WORD_US))
-            });
-        }
-    }
-
-    /// Keeps each line of a scene's headline until it can have been read. News that is overtaken
-    /// meanwhile is skipped. `us` of wall time are about to pass.
-    pub(crate) fn hold_headline(&mut self, us: f64) {
-        if self.scene().is_none() || !self.shows_tree() {
-            return;
-        }
-        let Headline { text, detail, .. } = self.headline();
-        let us = us * PACE_FACTOR.powi(self.playback.pace);
-        for (line, (shown, left)) in [text, detail].into_iter().zip(&mut self.playback.shown) {
-            if line != *shown {
-                *left = line.split(' ').count() as f64 * WORD_US;
-                *shown = line;
-            }
-            *left -= us;
-        }
     }
 
     /// Whether some nodes campaign in vain, or soon will.
@@ -161,10 +126,6 @@ impl Model {
             .filter(is_shown)
             .filter(|it| it.arrives != Time::NEVER);
         let seen = flights.filter_map(of_flight).min();
-        if self.scene().is_some() && can_elect && self.leader().is_none() {
-            // Slow enough to read the headline about the election.
-            return seen.min(Some(TIMERS + 1)).or(Some(TIMERS + 1));
-        }
         if self.shows_tree() || self.course.attempt.is_some() {
             // No election timers are in sight here, or they take minutes.
             return seen;
@@ -268,7 +229,10 @@ mod tests {
     fn the_election_after_a_kill_can_be_followed() {
         let all = Vec::from_iter((0..200).map(|seed| election(seed, seed)));
         let alone = all.iter().filter(|lines| lines.len() == 3).count();
-        let ties = all.iter().flatten().filter(|it| it.contains("at random"));
+        let ties = all
+            .iter()
+            .flatten()
+            .filter(|it| it.contains("random timeouts"));
         assert!(alone >= 150 && ties.count() > 0, "{alone}");
     }
 }

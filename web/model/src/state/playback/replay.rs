@@ -89,7 +89,7 @@ impl Model {
             }
         }
         self.show_as(&replay.view_state);
-        self.await_two_leaders();
+        self.await_point();
         self.after_change();
     }
 }

@@ -107,8 +107,8 @@ impl Model {
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
         self.skip_setup();
-        self.await_two_leaders();
-        self.playback.release_headline();
+        self.await_point();
+        self.playback.leave_moment();
         self.diagram.left_edge = None;
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
@@ -256,7 +256,8 @@ impl Model {
             }
             self.run.act(one.intervention.clone());
         }
-        self.await_two_leaders();
+        self.await_point();
+        self.playback.leave_moment();
         if 1 < press.len() {
             self.undo
                 .presses

@@ -92,6 +92,14 @@ pub struct Run {
     pub(crate) lost: Vec<SimEvent>,
 }
 
+/// What playing changes of a run.
+pub(crate) struct Saved {
+    sim: Sim,
+    branch: Branch,
+    done: usize,
+    lost: Vec<SimEvent>,
+}
+
 impl Run {
     /// An ordinary cluster at its start.
     pub fn new(nodes: u8, seed: u64) -> Self {
@@ -308,6 +316,21 @@ impl Run {
         let ran = step(&mut self.sim, interventions, &mut self.done);
         self.collect();
         ran
+    }
+
+    /// Lets the caller play ahead without leaving a trace, by way of `restore_saved`.
+    pub(crate) fn save(&self) -> Saved {
+        Saved {
+            sim: self.sim.clone(),
+            branch: self.current().clone(),
+            done: self.done,
+            lost: self.lost.clone(),
+        }
+    }
+
+    pub(crate) fn restore_saved(&mut self, saved: Saved) {
+        self.branches[self.branch] = saved.branch;
+        (self.sim, self.done, self.lost) = (saved.sim, saved.done, saved.lost);
     }
 
     /// Intervenes at the present moment. In the past of a branch this starts a new one.

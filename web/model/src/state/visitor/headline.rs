@@ -1,22 +1,42 @@
 //! Reads the headline as a visitor does, in English, and checks what each sentence says.
 
-use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{CallEnd, SimAction};
+use otterkeeper_sim::base::id::{LogId, NodeId};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::config::Flaw;
+use otterkeeper_sim::raft::note::{Note, Role};
+use otterkeeper_sim::sim::{CallEnd, Sim, SimAction};
 
 use super::truth::{Truth, numbers};
-use crate::state::new_role;
+use crate::state::clients::writes::value_of;
+use crate::state::together;
 
 /// Sentences that only invite, or that explain Raft in general.
-const GENERAL: [&str; 8] = [
+const GENERAL: [&str; 25] = [
+    "Its session",
     "ZooKeeper replacement",
-    "time out",
+    "Who will",
+    "The first node to time out",
+    "Each is an election timeout",
+    "A ring ran out.",
     "Time is paused",
+    "Press play",
     "until the others elect",
-    "try splitting",
-    "Write a value",
-    "did not win",
     "That breaks no promise",
+    "A correct leader",
+    "You can also click",
+    "A higher term always wins",
+    "That is a majority",
+    "Every message carries",
+    "brings it up to date",
+    "A snapshot saves",
+    "can store no entries",
+    "Several candidates asked",
+    "New random timeouts",
+    "The others notice only",
+    "keep the value",
+    "Its connection ended",
+    "request has only now",
+    "It commits the entry once",
 ];
 
 impl Truth<'_> {
@@ -34,18 +54,32 @@ impl Truth<'_> {
             return self.check(has_bug, "a guarantee breaks without a bug", &headline.text);
         }
         let is_title = self.model.shows_tree() && self.sim.nodes().any(|id| self.has_majority(id));
-        for sentence in [&headline.text, &headline.detail]
-            .into_iter()
-            .filter(|_| !is_title)
-        {
-            let verdicts = self.judge(sentence);
-            let is_known = !verdicts.is_empty() || GENERAL.iter().any(|it| sentence.contains(it));
-            self.check(is_known, "nobody checks this sentence", sentence);
-            for (words, is_true) in verdicts {
-                self.check(is_true, words, sentence);
-            }
+        if is_title && self.model.scene().is_some() && self.model.working_leader().is_some() {
+            self.check_scene_headline(&headline.text);
         }
-        let is_calm = ["whole again", "is the leader"]
+        let lines = [&headline.text, &headline.detail]
+            .into_iter()
+            .filter(|_| !is_title);
+        for claim in lines.flat_map(|line| claims(line)) {
+            let value = claim
+                .split(['\u{201c}', '\u{201d}'])
+                .nth(1)
+                .unwrap_or_default();
+            let verdict = self
+                .judge_cause(&claim, value)
+                .or_else(|| self.judge_write(&claim, value))
+                .or_else(|| self.judge_state(&claim, value));
+            let is_known = verdict.is_some() || GENERAL.iter().any(|words| claim.contains(words));
+            let said = (&claim, &headline.text, &headline.detail);
+            self.check(is_known, "nobody checks this sentence", said);
+            self.check(
+                verdict != Some(false),
+                &claim.replace(char::is_numeric, "#"),
+                said,
+            );
+        }
+        self.check_count();
+        let is_calm = ["whole again", "is back", "are back"]
             .iter()
             .any(|it| headline.text.contains(it));
         self.check(
@@ -55,120 +89,208 @@ impl Truth<'_> {
         );
     }
 
-    /// The words by which a sentence is recognised, and whether what they claim is true.
-    fn judge(&self, sentence: &str) -> Vec<(&'static str, bool)> {
+    /// The count beside the buttons is that of the leader, if there is one that can commit.
+    fn check_count(&mut self) {
+        let leader = self.sim.leader().filter(|id| self.has_majority(*id));
+        let most = self.sim.nodes().map(|id| self.reach(id)).max();
+        let count = together(self.sim).len();
+        let expected = leader.map(|id| self.reach(id)).or(most);
+        self.check(
+            Some(count) == expected,
+            "the connected nodes are miscounted",
+            count,
+        );
+    }
+
+    /// Whether a sentence about the cluster's state is true; `None` if it is no such sentence.
+    fn judge_state(&self, sentence: &str, value: &str) -> Option<bool> {
         let (sim, numbers) = (self.sim, numbers(sentence));
         let node = NodeId(numbers.first().copied().unwrap_or_default());
-        let value = sentence
-            .split(['\u{201c}', '\u{201d}'])
-            .nth(1)
-            .unwrap_or_default();
+        let term = numbers.last().copied().unwrap_or_default();
         let all = sim.nodes().count();
         let most = sim
             .nodes()
             .map(|id| self.reach(id))
             .max()
             .unwrap_or_default();
+        let need = all as u64 / 2 + 1;
         let leads = sim.leader() == Some(node);
         let works = leads && self.has_majority(node);
-        let is_whole = sim.nodes().all(|id| self.reach(id) == all);
-        let is_held = self.holds(&format!("value leader /otter {value}"));
-        let need = all as u64 / 2 + 1;
-        let cheats = sim.settings().planted == Some(otterkeeper_sim::config::Flaw::CommitsAlone);
-        let in_role = |role| {
-            let nodes = sim.nodes().filter_map(|id| sim.node(id));
-            nodes.filter(move |it| it.role() == role)
-        };
-        let candidates = in_role(Role::Candidate);
-        let term = numbers.last().copied().unwrap_or_default();
-        let asking = in_role(Role::Candidate).filter(|it| it.term().0 == term);
-        let asking = Vec::from_iter(asking.map(|it| it.id()));
-        let facts = [
-            ("rings drain", sim.leader().is_none()),
-            ("could win", in_role(Role::PreCandidate).count() > 0),
-            (
-                "ran out first",
-                asking.contains(&node) && self.was_first(node, term),
-            ),
-            ("compete for", asking.len() > 1),
-            ("votes of", self.has_won(&numbers)),
-            ("is the leader", works),
-            ("took over", works),
-            ("whole again", works && is_whole),
-            ("leads the majority", works && !is_whole),
-            ("Two leaders", works && self.holds("leaders 2") && !cheats),
-            (
-                "Several leaders",
-                works && !self.holds("leaders 1") && !cheats,
-            ),
-            (
-                "still thinks",
-                !leads && self.holds(&format!("role {node} leader")),
-            ),
-            (
-                "is down",
-                sim.node(node).is_none() && sim.leader().is_none(),
-            ),
-            (
-                "vote is split",
-                sim.leader().is_none() && candidates.count() > 1,
-            ),
-            ("No leader yet", sim.leader().is_none()),
-            ("is frozen", leads && sim.is_paused(node)),
-            ("still leads, but", leads && !works && !cheats),
-            (
-                "commits anyway",
-                cheats && self.holds(&format!("role {node} leader")),
-            ),
-            ("planted bug", cheats),
-            ("No majority", 2 * most <= all),
-            (
-                "A majority needs",
-                numbers == [need, most as u64, all as u64],
-            ),
-            ("A write needs", numbers == [need, all as u64]),
-            (
-                "bring the missing nodes back",
-                sim.nodes().any(|id| self.reach(id) <= 1),
-            ),
-            (
-                "Some links",
-                sim.nodes()
-                    .any(|a| sim.nodes().any(|b| a != b && !sim.link(a, b).up)),
-            ),
-            (
-                "last confirmed write",
-                is_held && self.last_confirmed() == Some(value),
-            ),
-            (
-                "was discarded",
-                self.writes()
-                    .any(|(call, it)| it == value && zxid(call.end.as_ref()).is_none()),
-            ),
-            (
-                "as a new write",
-                sim.leader()
-                    .is_some_and(|id| !value.is_empty() && self.entry_with(id, value).is_some()),
-            ),
-        ];
-        let said = facts.into_iter();
-        said.filter(|(words, _)| sentence.contains(words)).collect()
+        let is_led = sim.leader().is_some_and(|id| self.has_majority(id));
+        let cheats = sim.settings().planted == Some(Flaw::CommitsAlone);
+        let has_role = |id, role| sim.node(id).is_some_and(|view| view.role() == role);
+        let says = |words| sentence.contains(words);
+        Some(if says("rings drain") {
+            let beats = |id: &NodeId| has_role(*id, Role::Leader) && !sim.is_paused(*id);
+            let is_heard = |from| together(sim).iter().any(|to| sim.link(from, *to).up);
+            !is_led && !sim.nodes().filter(beats).any(is_heard)
+        } else if says("could win") {
+            sim.nodes().any(|id| has_role(id, Role::PreCandidate))
+        } else if says("ran out first") {
+            has_role(node, Role::Candidate) && self.was_first(node, term)
+        } else if says("compete for") {
+            sim.nodes().filter(|id| self.campaigned(*id, term)).count() > 1
+        } else if says("vote is split") {
+            !is_led && self.is_tie()
+        } else if says("votes of") {
+            self.has_won(&numbers)
+        } else if says("is the leader") {
+            works
+        } else if says("pull the plug") {
+            !self.model.is_touched()
+        } else if says("whole again") {
+            works && sim.nodes().all(|id| self.reach(id) == all)
+        } else if says("Two leaders") {
+            works && self.holds("leaders 2") && !cheats
+        } else if says("Several leaders") {
+            works && !self.holds("leaders 1") && !self.holds("leaders 2") && !cheats
+        } else if says("still thinks") {
+            !leads && has_role(node, Role::Leader)
+        } else if says("is down") {
+            sim.node(node).is_none() && !is_led
+        } else if says("No leader yet") {
+            sim.leader().is_none()
+        } else if says("is frozen") {
+            leads && sim.is_paused(node)
+        } else if says("still leads, but") {
+            leads && !works && !cheats
+        } else if says("commits anyway") {
+            cheats && has_role(node, Role::Leader)
+        } else if says("planted bug") {
+            cheats
+        } else if says("No majority") {
+            2 * most <= all
+        } else if says("A majority needs") {
+            numbers == [need, most as u64, all as u64]
+        } else if says("Heal the") || says("Bring ") {
+            let count = if says("back") { term.max(1) } else { 0 };
+            self.is_remedy(says("Heal the"), count as usize)
+        } else if says("last confirmed write") {
+            self.holds(&format!("value leader /otter {value}"))
+                && self.last_confirmed() == Some(value)
+        } else {
+            return None;
+        })
     }
 
-    /// Whether none of the nodes that this one reaches became a candidate of this term before it.
-    fn was_first(&self, node: NodeId, term: u64) -> bool {
-        let roles = self
-            .model
-            .run
-            .journal()
+    /// Whether a sentence about a write is true; `None` if it is no such sentence.
+    fn judge_write(&self, sentence: &str, value: &str) -> Option<bool> {
+        let (sim, numbers) = (self.sim, numbers(sentence));
+        let all = sim.nodes().count() as u64;
+        // A sentence in the second line is about the value in the first.
+        let text = self.model.headline().text;
+        let named = text
+            .split(['\u{201c}', '\u{201d}'])
+            .nth(1)
+            .unwrap_or_default();
+        let entry = |value: &str| {
+            Some(
+                self.entry_with(sim.leader().filter(|_| !value.is_empty())?, value)?
+                    .id,
+            )
+        };
+        let call = self
+            .writes()
+            .filter(|write| write.1 == value)
+            .max_by_key(|write| write.0.invoked);
+        let end = call.and_then(|(call, _)| call.end.as_ref());
+        let is_move = sim.actions().any(|one| {
+            let SimAction::Client { request, .. } = &one.intervention else {
+                return false;
+            };
+            one.event >= self.move_began() && value_of(request) == Some(value.as_bytes())
+        });
+        let says = |words| sentence.contains(words);
+        Some(if says("A client sends") {
+            is_move
+        } else if says("Every write goes through") {
+            sim.leader() == Some(NodeId(numbers[0]))
+        } else if says("to its log") {
+            let leader = sim.node(NodeId(numbers[0]));
+            is_move && entry(value).map(|id| id.index) > leader.map(|view| view.commit())
+        } else if says("\u{201d} is committed") {
+            is_move && (zxid(end).is_some() || entry(value).is_some_and(|id| self.is_committed(id)))
+        } else if says("confirmed it") {
+            numbers == [all / 2 + 1, all]
+                && entry(named).is_none_or(|id| self.copies(id) >= numbers[0])
+        } else if says("Stored on") {
+            let id = entry(named);
+            id.is_some()
+                && numbers.iter().all(|node| self.stores(NodeId(*node), id))
+                && sim.nodes().filter(|node| self.stores(*node, id)).count() == numbers.len()
+        } else if says("is stuck") {
+            is_move && sim.clients().any(|view| view.pending > 0)
+        } else if says("was rejected") {
+            matches!(end, Some(CallEnd::Returned { reply, .. }) if reply.result.is_err())
+        } else if says("got no reply") {
+            matches!(end, Some(CallEnd::Unknown { .. }))
+        } else if says("was discarded") {
+            let mut notes = self.notes(self.move_began());
+            notes.any(|(_, note)| matches!(note, Note::Truncated { .. }))
+                && self
+                    .writes()
+                    .any(|(call, own)| own == value && zxid(call.end.as_ref()).is_none())
+        } else if says("as a new write") {
+            entry(value).is_some()
+        } else if says("The minority did not win") {
+            let mut earlier = self.model.run.before(self.move_began() + 1).into_iter();
+            earlier.any(|sim| sim.leader().is_some())
+        } else {
+            return None;
+        })
+    }
+
+    fn stores(&self, node: NodeId, id: Option<LogId>) -> bool {
+        self.revived.node(node).zip(id).is_some_and(|(log, id)| {
+            log.durable() >= id.index && log.entry(id.index).is_some_and(|entry| entry.id == id)
+        })
+    }
+
+    /// Whether these repairs bring back a majority, tried on a copy of the cluster.
+    fn is_remedy(&self, heals: bool, count: usize) -> bool {
+        let mut copy = self.sim.clone();
+        if heals {
+            copy.intervene(&SimAction::HealAll);
+        }
+        let stopped = self.sim.nodes().filter(|id| self.reach(*id) == 0);
+        for id in stopped.take(count) {
+            let is_frozen = self.sim.node(id).is_some();
+            copy.intervene(&if is_frozen {
+                SimAction::Resume(id)
+            } else {
+                SimAction::Restart(id)
+            });
+        }
+        2 * together(&copy).len() > copy.nodes().count()
+    }
+
+    /// Whether the newest term among the connected nodes ends without a leader, as a copy shows.
+    fn is_tie(&self) -> bool {
+        let term_of = |sim: &Sim, id| sim.node(id).map(|view| view.term());
+        let group = together(self.sim);
+        let term = group.iter().filter_map(|id| term_of(self.sim, *id)).min();
+        let mut copy = self.sim.clone();
+        copy.run_until(copy.now() + Span::from_ms(100), u64::MAX);
+        let rivals = group
             .iter()
-            .filter_map(|it| new_role(&it.what));
-        let mut candidates = roles.filter(|it| it.1 == Role::Candidate && it.2.0 == term);
-        let is_near = |id| self.reach(id) > 1 && self.sim.link(id, node).up;
-        candidates
-            .find(|it| it.0 == node || is_near(it.0))
-            .map(|it| it.0)
-            == Some(node)
+            .filter(|id| term.is_some_and(|term| self.campaigned(**id, term.0)));
+        rivals.count() > 1 && copy.leader().is_none_or(|id| term_of(&copy, id) != term)
+    }
+
+    /// Whether no neighbour campaigned in this term before this node, since the last move.
+    fn was_first(&self, node: NodeId, term: u64) -> bool {
+        let since = self.sim.actions().last().map_or(0, |one| one.event);
+        let mut candidates = self.notes(since).filter_map(|(id, note)| match note {
+            Note::Role {
+                role: Role::Candidate,
+                term: own,
+                ..
+            } if own.0 == term => Some(id),
+            _ => None,
+        });
+        let is_near = |id| self.has_majority(id) && self.sim.link(id, node).up;
+        let first = candidates.find(|id| *id == node || is_near(*id));
+        self.campaigned(node, term) && first.is_none_or(|id| id == node)
     }
 
     /// Whether the leader has had so many votes, of so many voters, in this term.
@@ -213,6 +335,21 @@ impl Truth<'_> {
         let entry = self.entry_with(self.sim.leader()?, value)?;
         (was_overtaken && entry.stamp > healed.time).then_some(value)
     }
+}
+
+/// The sentences of a line. One that continues with the node of the one before stays with it.
+fn claims(line: &str) -> Vec<String> {
+    let mut claims: Vec<String> = Vec::new();
+    for sentence in line.split_inclusive(". ") {
+        let continues = ["It starts", "It is about", "It hasn"]
+            .iter()
+            .any(|start| sentence.starts_with(start));
+        match claims.last_mut() {
+            Some(last) if continues => *last += sentence,
+            _ => claims.push(sentence.to_owned()),
+        }
+    }
+    claims
 }
 
 /// The zxid of a call that has succeeded.

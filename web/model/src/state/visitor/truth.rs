@@ -15,8 +15,8 @@ pub(super) struct Truth<'a> {
     pub(super) model: &'a Model,
     pub(super) sim: &'a Sim,
     /// The same cluster with its dead nodes restarted, so that their logs can be read.
-    revived: Sim,
-    found: Vec<(&'static str, String)>,
+    pub(super) revived: Sim,
+    found: Vec<(String, String)>,
 }
 
 impl<'a> Truth<'a> {
@@ -34,7 +34,7 @@ impl<'a> Truth<'a> {
     }
 
     /// The kind and the words of each claim that does not hold.
-    pub(super) fn false_claims(mut self) -> Vec<(&'static str, String)> {
+    pub(super) fn false_claims(mut self) -> Vec<(String, String)> {
         let (model, planted) = (self.model, self.sim.settings().planted);
         let lesson = model.course.lesson.as_ref();
         let is_classic = model.run.lesson.is_none() && planted == Some(Flaw::NoPreVote);
@@ -63,14 +63,9 @@ impl<'a> Truth<'a> {
         self.found
     }
 
-    pub(super) fn check(
-        &mut self,
-        is_true: bool,
-        kind: &'static str,
-        claim: impl core::fmt::Debug,
-    ) {
+    pub(super) fn check(&mut self, is_true: bool, kind: &str, claim: impl core::fmt::Debug) {
         if !is_true {
-            self.found.push((kind, format!("{claim:?}")));
+            self.found.push((kind.to_owned(), format!("{claim:?}")));
         }
     }
 
@@ -106,12 +101,12 @@ impl<'a> Truth<'a> {
     }
 
     /// By Leader Completeness, the most up-to-date log has every committed entry.
-    fn is_committed(&self, id: LogId) -> bool {
+    pub(super) fn is_committed(&self, id: LogId) -> bool {
         let best = self.logs().max_by_key(View::last).unwrap();
         id.index <= self.sim.committed() && best.entry(id.index).is_none_or(|it| it.id == id)
     }
 
-    fn copies(&self, id: LogId) -> u64 {
+    pub(super) fn copies(&self, id: LogId) -> u64 {
         let has = |log: &View<'_>| {
             log.entry(id.index)
                 .map_or(self.is_committed(id), |it| it.id == id)
