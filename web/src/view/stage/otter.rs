@@ -266,16 +266,18 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
     }
 }
 
-/// A dot for each voter above the head. A winner's crown parts its votes from the others.
+/// A dot for each voter above the head. A winner has its crown there, so its votes are to the left
+/// of the head and the others to the right.
 fn tally(Tally { votes, voters }: Tally, has_crown: bool) -> Html {
     let dots = (0..voters).map(|place| {
         let is_cast = place < votes;
-        let x = if has_crown {
-            (place as f64 - votes as f64 + 0.5) * 13.0 + if is_cast { -20.0 } else { 20.0 }
+        let Point { x, y } = if has_crown {
+            let aside = if is_cast { -29.0 } else { 29.0 };
+            at((place as f64 - votes as f64 + 0.5) * 13.0 + aside, -66.0)
         } else {
-            (place as f64 - (voters as f64 - 1.0) / 2.0) * 13.0
+            at((place as f64 - (voters as f64 - 1.0) / 2.0) * 13.0, -83.0)
         };
-        html! { <circle class={classes!("ballot", is_cast.then_some("got"))} cx={format!("{x:.0}")} cy="-83" r="4.500" /> }
+        html! { <circle class={classes!("ballot", is_cast.then_some("got"))} cx={format!("{x:.0}")} cy={format!("{y:.0}")} r="4.500" /> }
     });
     html! { <g data-testid="tally" data-votes={votes.to_string()}>{ for dots }</g> }
 }

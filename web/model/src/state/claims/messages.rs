@@ -195,7 +195,7 @@ impl Model {
                 space.reserve(spot.plus(0.0, 26.0), role);
             }
             if self.leader() == Some(*id) {
-                space.reserve(spot.plus(0.0, -81.0), at(120.0, 14.0));
+                space.reserve(spot.plus(0.0, -66.0), at(134.0, 12.0));
             }
             if self.cluster().member(*id).is_none() {
                 let button = layout.restart_button();
