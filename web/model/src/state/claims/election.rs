@@ -58,9 +58,14 @@ impl Model {
         let campaigns = events
             .iter()
             .filter_map(|event| match raft_note(&event.what)? {
-                (node, &RaftNote::Role { role, term, why }) if role == Role::Candidate => {
-                    group.contains(&node).then_some((node, term, why))
-                }
+                (
+                    node,
+                    &RaftNote::Role {
+                        role: Role::Candidate,
+                        term,
+                        why,
+                    },
+                ) => group.contains(&node).then_some((node, term, why)),
                 _ => None,
             });
         let campaigns = Vec::from_iter(campaigns);

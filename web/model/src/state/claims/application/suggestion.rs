@@ -101,6 +101,6 @@ impl Model {
             .and_then(|tree| tree.get(SETTING)?.data());
         let used = self.sim().application_input(id).map(str::as_bytes);
         used.zip(stored)
-            .is_some_and(|(used, stored)| used != &stored[..])
+            .is_some_and(|(used, stored)| used != stored)
     }
 }
