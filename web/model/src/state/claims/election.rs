@@ -87,7 +87,13 @@ impl Model {
         // A node that has not heard of this term could still campaign in it.
         if has_rivals && !is_open && in_term.count() == views.len() {
             return Some(Ballot::Tie);
-        } else if has_rivals {
+        }
+        // With single links cut, a rival can be outside the group.
+        let mut roles = events.iter().filter_map(|event| new_role(&event.what));
+        let is_rival = |(id, role, own)| {
+            (role, own) == (Role::Candidate, term) && id != node && is_up(sim, id, node)
+        };
+        if has_rivals || roles.any(is_rival) {
             return Some(Ballot::Rivals(term));
         }
         let mut refused = refusals(events, node).filter(|refusal| refusal.1 == term);

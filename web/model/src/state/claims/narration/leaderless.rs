@@ -68,7 +68,8 @@ impl Model {
             MoveKind::Cut | MoveKind::Split => deposed.is_some(),
             MoveKind::Repair | MoveKind::Write | MoveKind::Other => false,
         };
-        if is_cause {
+        // A split vote's lines do not name their cause.
+        if is_cause && self.ballot() != Some(Ballot::Tie) {
             state
         } else {
             self.aside(&last, state)
