@@ -8,7 +8,7 @@ use crate::state::observed::majority::reached_by;
 use crate::state::{Model, Outcome};
 
 /// How long a visitor waits for the point of a move until the next one is suggested anyway.
-const PATIENCE_US: f64 = 15_000_000.0;
+const MAX_WAIT_US: f64 = 15_000_000.0;
 
 impl Model {
     /// Has time stop at the point of a scene, or at two leaders if this moment is in a split with a
@@ -35,7 +35,7 @@ impl Model {
     /// stop that is sure to come is worth the wait, however long it takes to tell.
     pub(crate) fn has_waited_in_vain(&self) -> bool {
         let is_sure = || self.has_stranded_leader() || self.awaits_successor();
-        self.playback.waited_us >= PATIENCE_US && !(self.playback.stops_at_point && is_sure())
+        self.playback.waited_us >= MAX_WAIT_US && !(self.playback.stops_at_point && is_sure())
     }
 
     /// Whether a split has left a leader in the minority. It soon gets a rival, or steps down.

@@ -118,7 +118,7 @@ impl Model {
                     told: ConsumerEvent::Taken { name, value, .. },
                     ..
                 } => {
-                    let was_taken = self.before(number).any(|it| taken(it) == Some(name));
+                    let was_taken = self.before(number).any(|what| taken(what) == Some(name));
                     let key = if was_taken { "app-retook" } else { "app-took" };
                     return Some((key, String::from_utf8_lossy(value).into()));
                 }
@@ -148,10 +148,10 @@ impl Model {
             match event {
                 EventDetail::Intervened(SimAction::Recipe { .. }) => has_changed = true,
                 EventDetail::Intervened(
-                    SimAction::CutClient(it)
-                    | SimAction::PauseClient(it)
-                    | SimAction::KillClient(it),
-                ) if *it == id => return has_changed,
+                    SimAction::CutClient(client)
+                    | SimAction::PauseClient(client)
+                    | SimAction::KillClient(client),
+                ) if *client == id => return has_changed,
                 EventDetail::Client {
                     client,
                     event: ClientEvent::Recipe(RecipeEvent::Read { .. }),
@@ -166,8 +166,8 @@ impl Model {
     fn before(&self, number: u64) -> impl Iterator<Item = &EventDetail> {
         let journal = self.run.journal().iter().rev();
         journal
-            .skip_while(move |it| it.number >= number)
-            .map(|it| &it.what)
+            .skip_while(move |event| event.number >= number)
+            .map(|event| &event.what)
     }
 }
 
