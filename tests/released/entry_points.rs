@@ -12,14 +12,14 @@ use otterkeeper_core::request::{
     Batch, Extended, Extension, Identity, NodeRequest, Op, Operation, Query, Request,
 };
 use otterkeeper_core::service::command::{Command, Directive, LogCommand, WriteRequest};
-use otterkeeper_core::sim::swarm::{Options, SeedOptions, run_seed, simulate_seed};
+use otterkeeper_core::sim::swarm::{Options, SeedOptions, plan_seed, run_seed, simulate_seed};
 use otterkeeper_core::sim::{Intervention, Sim, SimAction, SimConfig, SimSettings};
 use otterkeeper_core::trace::{CallTrace, Step, Trace, TraceStep, replay_calls, with_bug};
 use otterkeeper_core::wire::message::{Message, PeerMessage, Signal};
 use otterkeeper_core::wire::{self, codec, format};
 
 fn recorded(planted: Option<Flaw>) -> SeedOptions {
-    let mut options = SeedOptions::default();
+    let mut options = SeedOptions::from(Options::default());
     (options.events, options.time) = (2_000, Span(0));
     (options.planted, options.record) = (planted, true);
     options
@@ -98,6 +98,25 @@ fn a_seed_runs_alike_through_both() {
         ..recorded(None).into()
     };
     assert!(run_seed(7, &options) == simulate_seed(7, &recorded(Some(Flaw::NoPreVote))).into());
+}
+
+#[test]
+fn later_settings_never_vanish_from_a_trace() {
+    let has_later_settings = |options: &SeedOptions| {
+        let mut nodes = (1..=20).map(|seed| plan_seed(seed, options).0.node);
+        nodes.any(|node| node.waits_for_slow_disks || node.outage_grace != Span(0))
+    };
+    assert!(has_later_settings(&SeedOptions::default()));
+    assert!(!has_later_settings(&Options::default().into()));
+
+    let mut trace = simulate_seed(1, &recorded(None)).trace.unwrap();
+    let decode = |trace: &CallTrace| wire::trace::decode_trace(&wire::trace::encode_calls(trace));
+    assert!(decode(&trace).is_ok());
+    let TraceStep::Boot { config, .. } = &mut trace.steps[0] else {
+        panic!("a trace starts with a boot");
+    };
+    config.waits_for_slow_disks = true;
+    assert_eq!(decode(&trace).err(), Some(wire::WireError::Version(4)));
 }
 
 #[test]

@@ -130,5 +130,9 @@ pub fn encode_trace(trace: &Trace) -> Vec<u8> {
 
 #[deprecated(note = "use `decode_calls`")]
 pub fn decode_trace(bytes: &[u8]) -> Result<Trace, WireError> {
-    decode_calls(bytes).map(Trace::from)
+    match bytes.first() {
+        // Without the settings of these versions, a replay would diverge.
+        Some(&version) if version >= 4 => Err(WireError::Version(version)),
+        _ => decode_calls(bytes).map(Trace::from),
+    }
 }

@@ -49,7 +49,15 @@ frozen! {
         record: bool,
         last: usize,
     }
-    ..SeedOptions::default()
+    ..without_later_settings()
+}
+
+/// A `Trace` could not store those settings, and would then diverge in a replay.
+fn without_later_settings() -> SeedOptions {
+    SeedOptions {
+        has_later_settings: false,
+        ..SeedOptions::default()
+    }
 }
 
 frozen! {

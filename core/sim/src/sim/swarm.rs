@@ -80,6 +80,8 @@ pub struct SeedOptions {
     pub record: bool,
     /// How many of the last events are kept for a failure.
     pub last: usize,
+    /// Whether the cluster may have settings that the deprecated `Config` cannot express.
+    pub(crate) has_later_settings: bool,
 }
 
 impl Default for SeedOptions {
@@ -93,6 +95,7 @@ impl Default for SeedOptions {
             checks: true,
             record: false,
             last: 500,
+            has_later_settings: true,
         }
     }
 }

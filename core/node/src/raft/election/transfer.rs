@@ -45,8 +45,8 @@ pub(crate) struct Attempt {
 
 impl Raft {
     /// Begins to transfer the leadership to this voter, or to the one with the longest log.
-    /// `Effect::Transferred` says how the transfer ended. Without `NodeConfig::waits_for_slow_disks`,
-    /// that takes at most the longest election timeout.
+    /// `Effect::Transferred` says how the transfer ended. That takes at most the longest election
+    /// timeout, unless `NodeConfig::waits_for_slow_disks` is set.
     ///
     /// # Errors
     /// Why the transfer cannot begin, as a sentence.
@@ -89,7 +89,7 @@ impl Raft {
         Ok(to)
     }
 
-    /// Begins a transfer that nobody asked for, unless one has failed lately. Returns whether it did.
+    /// Starts an automatic transfer, unless one has failed lately. Returns whether it did.
     pub(crate) fn hand_over(
         &mut self,
         now: Time,

@@ -54,7 +54,8 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) heard: Time,
     /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
     pub(in crate::raft) promised: Time,
-    /// The last entry of the snapshot that the peer catches up from, until it has all committed entries.
+    /// The last entry of the snapshot that the peer catches up from, until it has all committed
+    /// entries.
     pub(in crate::raft) resumes_after: Option<Index>,
     /// How a learner catches up; `None` for a voter.
     learner: Option<CatchUp>,

@@ -206,6 +206,9 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
             draw_snapshots(&mut config.node, settings);
         }
     }
+    if !options.has_later_settings {
+        (config.node.outage_grace, config.node.waits_for_slow_disks) = (Span(0), false);
+    }
     let budget = if is_server {
         draw_budgets(&mut config, &mut Rng::stream(seed, 12), options.profile)
     } else {

@@ -336,7 +336,7 @@ impl Transaction {
         if paths.len() > limit as usize {
             return Err(Error::NotEmpty);
         }
-        // Children go before their parents.
+        // Children are deleted before their parents.
         paths.sort_by_key(|path| path.matches('/').count());
         for path in paths.iter().rev() {
             self.open(path, Acl::DELETE)?;
