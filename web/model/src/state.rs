@@ -282,7 +282,7 @@ impl Model {
                 continue;
             }
             if self.run.interventions().len() > done {
-                self.follow_events(0.0);
+                self.update_pace(0.0);
             }
             let from = self.run.now();
             // A wait ends at its very time, so that the run does not depend on the frame rate.
@@ -291,7 +291,7 @@ impl Model {
             if !self.run.has_event_by(target) {
                 self.run.advance(target, 1);
                 self.judge_attempt();
-                self.follow_events(left);
+                self.update_pace(left);
                 break;
             }
             let (known, before) = (self.run.journal().len(), self.events());
@@ -299,7 +299,7 @@ impl Model {
             let took = (self.run.now().0 - from.0) as f64 / self.playback.rate();
             left -= took;
             self.judge_attempt();
-            self.follow_events(took);
+            self.update_pace(took);
             let new = self.run.journal_from(known).to_vec();
             if is_directed {
                 self.is_reached(&new);

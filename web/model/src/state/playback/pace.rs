@@ -45,7 +45,6 @@ impl Model {
         if self.playback.is_fixed {
             return;
         }
-        self.leave_time_to_read(us);
         let busy = self.busy();
         self.playback.calm_us = match busy {
             None => self.playback.calm_us + us,
@@ -64,6 +63,13 @@ impl Model {
             None if self.shows_heartbeats() => TIMERS,
             None => (TIMERS + (self.playback.calm_us / CALM_US) as i32).min(NOTHING),
         });
+    }
+
+    /// Also plans the headline's reading time. That plays the run ahead, so it is for frames only:
+    /// a script can make thousands of moves between two of them.
+    pub(crate) fn update_pace(&mut self, us: f64) {
+        self.leave_time_to_read(us);
+        self.follow_events(us);
     }
 
     /// Whether some nodes campaign in vain, or soon will.
