@@ -24,6 +24,7 @@ use self::access::{acl, quota};
 use self::args::misused;
 use self::args::secrets::hide_secrets;
 use self::cluster::{admin, dev, doctor, flight, recover, serve, zk_server};
+use self::console::print::{outln, output_error};
 use self::console::terminal::print_error;
 use self::coordination::{elect, group, lock, queue, service, settings};
 use self::data::watch;
@@ -139,11 +140,15 @@ pub fn main() -> ExitCode {
         Command::Man(args) => man::run(&args, with_help(Cli::command())),
         Command::Status(args) => admin::status(args),
         Command::Version => {
-            println!("otterkeeper {}", env!("CARGO_PKG_VERSION"));
+            outln!("otterkeeper {}", env!("CARGO_PKG_VERSION"));
             Ok(ExitCode::SUCCESS)
         }
     };
     match outcome {
+        Ok(ExitCode::SUCCESS) if let Some(error) = output_error() => {
+            print_error(&format!("cannot write to standard output: {error}"));
+            ExitCode::FAILURE
+        }
         Ok(code) => code,
         Err(error) => {
             print_error(&format!("{error:#}"));

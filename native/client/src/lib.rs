@@ -64,6 +64,9 @@
 //!
 //! Use [`Client::events`] to receive session and watch events, and [`Client::start`] to run any recipe in [`recipe`].
 
+// These macros panic if the stream is closed or full.
+#![deny(clippy::print_stdout, clippy::print_stderr)]
+
 mod access;
 mod client;
 mod compat;

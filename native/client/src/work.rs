@@ -1,7 +1,8 @@
 //! The loop around [`Client::take`] that a queue's consumer needs.
 
-use core::fmt::Display;
+use core::fmt::{Arguments, Display};
 use core::panic::AssertUnwindSafe;
+use std::io::{self, Write};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -29,7 +30,7 @@ impl WorkOptions {
         Self {
             name: name.into(),
             concurrency: 1,
-            on_error: |job, error| eprintln!("{} failed: {error}", job.name),
+            on_error: |job, error| log(format_args!("{} failed: {error}", job.name)),
         }
     }
 
@@ -144,4 +145,9 @@ async fn run<E: Display>(
             entry.set_aside().await.map(drop)
         }
     }
+}
+
+/// A closed or full standard error must not end the work.
+fn log(line: Arguments<'_>) {
+    let _ = writeln!(io::stderr(), "{line}");
 }

@@ -4,6 +4,9 @@
 //! cluster need only `otterkeeper-client`.
 // docs/architecture.md#modules describes the modules, and which may use which.
 
+// These macros panic if the stream is closed or full.
+#![deny(clippy::print_stdout, clippy::print_stderr)]
+
 pub mod api;
 mod compat;
 pub mod driver;

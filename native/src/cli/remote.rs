@@ -23,6 +23,7 @@ pub(crate) use self::session::{Session, first_failure, name};
 use super::args::time_spans::or_milliseconds;
 use super::args::values::server;
 use super::console::failure::{FAILED, Failure, MISUSED, UNREACHABLE};
+use super::console::print::errln;
 use super::console::signals::end_by;
 use super::console::terminal::{print_error, stdout};
 
@@ -172,7 +173,7 @@ impl Remote {
                 }
                 _ => "no server accepts writes",
             };
-            eprintln!("{why}: data from {} may be stale", client.server());
+            errln!("{why}: data from {} may be stale", client.server());
         }
         Ok(client)
     }

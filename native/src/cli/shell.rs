@@ -16,6 +16,7 @@ use self::line_reader::{Terminal, Typed};
 use super::args::misused::in_a_line;
 use super::args::values::{server, znode};
 use super::console::failure::Failure;
+use super::console::print::errln;
 use super::remote::{Remote, Session};
 use super::verb::{Verb, with_dashes};
 
@@ -101,7 +102,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             .chain(outside::COMMANDS.map(str::to_owned));
         let mut terminal = Terminal::open(verbs.collect());
         if io::stdin().is_terminal() {
-            eprintln!(
+            errln!(
                 "connected to {}; `help` lists all commands",
                 session.client.server()
             );
@@ -179,7 +180,7 @@ impl Shell {
             Ok(ShellCommand::Redo { number }) => match self.typed.get(number) {
                 Some(again) if !again.starts_with("redo") => {
                     let again = again.clone();
-                    eprintln!("{again}");
+                    errln!("{again}");
                     parse(&again)
                 }
                 _ => Err(Failure::Usage(format!(
@@ -284,7 +285,7 @@ impl Shell {
             ShellCommand::Close => {
                 session.close().await;
                 self.closed = true;
-                eprintln!("the session is closed; run `connect` to open a new one");
+                errln!("the session is closed; run `connect` to open a new one");
                 Ok(())
             }
             ShellCommand::Version => {

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use otterkeeper_server::security::login::schemes::Algorithm;
 
 use super::{get_acl, set_acl};
+use crate::cli::console::print::outln;
 use crate::cli::remote::Remote;
 
 /// Show or replace a znode's access control list (ACL).
@@ -71,7 +72,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             secret,
             digest_algorithm,
         } => {
-            println!("{}", digest_algorithm.id(&secret));
+            outln!("{}", digest_algorithm.id(&secret));
             Ok(ExitCode::SUCCESS)
         }
     }

@@ -6,6 +6,7 @@ use otterkeeper_server::security::login::schemes::Algorithm;
 
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::remote::Session;
 
 /// Replace the ACL of a znode.
@@ -36,7 +37,7 @@ pub(crate) struct AclList(pub(crate) Vec<Acl>);
 pub(crate) fn list(text: &str) -> Result<AclList, String> {
     let parsed = acl::parse(text).ok_or("expected SCHEME:ID:cdrwa entries, separated by commas")?;
     for entry in parsed.iter().filter(|entry| !may_match(entry)) {
-        eprintln!(
+        errln!(
             "no client will match digest:{}, because an ACL needs the password's digest, not the password; \
              `otterkeeper acl digest USER:PASSWORD` prints it",
             entry.id

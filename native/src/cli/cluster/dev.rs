@@ -32,6 +32,7 @@ use self::demo::Demo;
 use self::processes::Processes;
 use self::routes::Supervisor;
 use self::state::{Cluster, Node, Phase, Shared, reachable, until, update, wait_for};
+use crate::cli::console::print::outln;
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
 
@@ -201,7 +202,7 @@ async fn run_nodes(supervisor: &Supervisor, page: SocketAddr, json: bool) -> any
         () = probe::ready(shared) => update(shared, |cluster| cluster.phase = Phase::Ready),
     }
     if json {
-        println!("{}", in_json(&shared.borrow(), page));
+        outln!("{}", in_json(&shared.borrow(), page));
     } else {
         announce(&shared.borrow(), page);
     }
@@ -221,16 +222,16 @@ fn in_json(cluster: &Cluster, page: SocketAddr) -> serde_json::Value {
 }
 
 fn announce(cluster: &Cluster, page: SocketAddr) {
-    println!("The cluster is ready. Ctrl-C stops it.");
-    println!("  page     http://{page}");
+    outln!("The cluster is ready. Ctrl-C stops it.");
+    outln!("  page     http://{page}");
     for node in &cluster.nodes {
         let (id, http, zk) = (node.status.id, node.address(), reachable(node.zk));
-        println!("  node {id}   http://{http}   ZooKeeper clients: {zk}");
+        outln!("  node {id}   http://{http}   ZooKeeper clients: {zk}");
     }
     let servers = cluster.nodes.iter().map(|node| node.address().to_string());
     let servers = Vec::from_iter(servers).join(",");
-    println!("For other commands in this shell: export OTTERKEEPER_SERVER={servers}");
-    println!(
+    outln!("For other commands in this shell: export OTTERKEEPER_SERVER={servers}");
+    outln!(
         "For commands such as `otterkeeper dev kill leader`: export OTTERKEEPER_SUPERVISOR={page}"
     );
 }

@@ -13,6 +13,7 @@ use anyhow::Context;
 use otterkeeper_server::api::zookeeper::four_letter_words::VERSION;
 
 use self::layout::Layout;
+use crate::cli::console::print::{errln, outln};
 use crate::cli::remote::protection::Access;
 
 /// Start, stop or query a server like ZooKeeper's zkServer.sh.
@@ -47,7 +48,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let layout = || {
         let script = args.script.as_deref();
         let layout = Layout::find(args.config.as_deref(), script, args.file.as_deref())?;
-        eprintln!("Using config: {}", layout.source().1.display());
+        errln!("Using config: {}", layout.source().1.display());
         anyhow::Ok(layout)
     };
     let is_done = match args.action {
@@ -69,11 +70,11 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
             let (program, log) = (std::env::current_exe()?, layout.log_file()?);
             let (flag, file) = layout.source();
             let [program, file, log] = [&program, &file, &log].map(|path| path.display());
-            println!("\"{program}\" serve {flag} \"{file}\" >> \"{log}\" 2>&1 < /dev/null");
+            outln!("\"{program}\" serve {flag} \"{file}\" >> \"{log}\" 2>&1 < /dev/null");
             true
         }
         Action::Version => {
-            println!("Apache ZooKeeper, version {VERSION}");
+            outln!("Apache ZooKeeper, version {VERSION}");
             true
         }
     };

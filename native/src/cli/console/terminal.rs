@@ -4,6 +4,8 @@ use core::fmt::Write as _;
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
 
+use super::print::errln;
+
 /// Standard output. On a terminal, control characters other than line ends and tabs are escaped.
 pub(crate) struct Stdout {
     /// On a terminal, the start of a line, which may end within a character.
@@ -90,8 +92,7 @@ pub(crate) fn print_error(text: &str) {
         ("", "")
     };
     let text = for_stderr(text);
-    // The exit code tells of the error too.
-    let _ = writeln!(io::stderr(), "{red}otterkeeper:{plain} {text}");
+    errln!("{red}otterkeeper:{plain} {text}");
 }
 
 #[cfg(test)]

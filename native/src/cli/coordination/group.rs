@@ -13,6 +13,7 @@ use super::lock::place;
 use super::options::RecipeRemote;
 use crate::cli::args::payload::{in_json, shown};
 use crate::cli::console::failure::{Failure, MISUSED};
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::ended;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Remote;
@@ -126,7 +127,7 @@ fn show(
                 },
                 event = member.next_event() => match event {
                     Some(MemberEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                    Some(MemberEvent::Lost) => eprintln!("the session has expired, or the znode was deleted; rejoining the group"),
+                    Some(MemberEvent::Lost) => errln!("the session has expired, or the znode was deleted; rejoining the group"),
                     Some(_) => {}
                     None => return Err(closed(&session.client).into()),
                 },

@@ -14,6 +14,7 @@ use tokio::process::{Child, ChildStdin, Command};
 use tokio::time::{Instant, sleep};
 
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::{Sender, Signals, end_with_parent};
 use crate::cli::console::terminal::print_error;
 
@@ -133,7 +134,7 @@ impl Job {
         if !left.is_empty() && self.report_at.is_some_and(|at| at <= Instant::now()) {
             self.report_at = None;
             let left: Vec<String> = left.iter().map(i32::to_string).collect();
-            eprintln!(
+            errln!(
                 "the command has exited; waiting for the processes it started: {}",
                 left.join(", ")
             );

@@ -21,6 +21,7 @@ use super::options::RecipeRemote;
 use crate::cli::args::payload::shown;
 use crate::cli::args::time_spans::or_seconds;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
@@ -191,7 +192,7 @@ impl Guarded {
                     is_told = true;
                     let holder = holder(session, &path).await.unwrap_or_default();
                     let holder = crate::cli::console::terminal::for_stderr(&holder);
-                    eprintln!("waiting for {path}{holder}; press Ctrl-C to cancel");
+                    errln!("waiting for {path}{holder}; press Ctrl-C to cancel");
                 }
             }
         }
@@ -228,7 +229,7 @@ impl Guarded {
                         "the session may have expired, and another client may hold {path}; \
                          this command's fencing token is {token}"
                     )),
-                    Some(LockEvent::Resumed) => eprintln!("{path} is still held by this command"),
+                    Some(LockEvent::Resumed) => errln!("{path} is still held by this command"),
                     Some(LockEvent::Lost) if self.warn => {
                         is_lost = true;
                         print_error(&format!("lost the lock {path}, but the command is still running"));

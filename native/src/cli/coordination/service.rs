@@ -13,6 +13,7 @@ use super::job::{self, Job, cannot_run, exit_code};
 use super::lock::{REPLY_TIME, place};
 use super::options::RecipeRemote;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::{Signals, ended};
 use crate::cli::remote::listing::print_names;
 use crate::cli::remote::{Remote, Session};
@@ -98,7 +99,7 @@ async fn register(
         registration = session.client.register(path, address) => registration?,
         _ = signals.next() => return Err(Failure::Reported(1)),
     };
-    eprintln!("registered {address} for {path}");
+    errln!("registered {address} for {path}");
     let outcome = work(session, command, &mut signals).await;
     if let Ok(reply) = timeout(REPLY_TIME, registration.deregister()).await {
         reply?;

@@ -12,6 +12,7 @@ use crate::cli::args::payload::{Source, StandardInput};
 use crate::cli::args::time_spans::or_milliseconds;
 use crate::cli::args::values::{new_znode, znode};
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::stopped;
 use crate::cli::remote::Session;
 
@@ -145,7 +146,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Err(failure) => return Err(failure),
     }
     if ephemeral && !session.is_shell() {
-        eprintln!("the znode will be deleted when this command exits; press Ctrl-C to exit");
+        errln!("the znode will be deleted when this command exits; press Ctrl-C to exit");
         tokio::select! {
             () = stopped() => {}
             ended = session.expired() => {

@@ -11,6 +11,7 @@ use tokio::process::Command;
 
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::LeftToOthers;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
@@ -51,7 +52,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         false => edited.strip_suffix('\n').unwrap_or(&edited),
     };
     if edited == text {
-        eprintln!("{path} was not changed");
+        errln!("{path} was not changed");
         return Ok(());
     }
     let set = Op::set_data(path.clone(), Some(edited.to_owned().into()), stat.version);
@@ -70,7 +71,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
                 );
                 return Err(session.refuse(error, &why));
             }
-            eprintln!("your edits are in {file}");
+            errln!("your edits are in {file}");
             Err(failure)
         }
     }

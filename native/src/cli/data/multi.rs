@@ -17,6 +17,7 @@ use crate::cli::args::misused::in_a_line;
 use crate::cli::args::payload::StandardInput;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::whole_file::is_standard;
 use crate::cli::remote::advice::explain;
 use crate::cli::remote::{Session, first_failure};
@@ -112,7 +113,7 @@ fn lines(args: &Args) -> Result<Vec<String>, Failure> {
         }
         _ => {
             if std::io::stdin().is_terminal() {
-                eprintln!("enter one change per line; press Ctrl-D to finish or Ctrl-C to cancel");
+                errln!("enter one change per line; press Ctrl-D to finish or Ctrl-C to cancel");
             }
             let mut bytes = Vec::new();
             let read = std::io::stdin().read_to_end(&mut bytes);

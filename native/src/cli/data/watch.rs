@@ -17,6 +17,7 @@ use tokio::io::AsyncWriteExt;
 use crate::cli::args::payload::{in_json, shown};
 use crate::cli::args::values::{present_znode, zxid};
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::signals::ended;
 use crate::cli::console::terminal::print_error;
 use crate::cli::coordination::job::{self, cannot_run};
@@ -101,7 +102,7 @@ impl PersistentWatch {
             Ok(_) => "",
             Err(_) => ", which does not exist yet",
         };
-        eprintln!(
+        errln!(
             "watching {}{absent} on {}",
             self.path,
             session.client.server()
@@ -122,7 +123,7 @@ impl PersistentWatch {
                     self.report_gap(session).await?;
                 }
                 SessionEvent::Connected { resumed: false, .. } => {
-                    eprintln!("opened a new session on {}", session.client.server());
+                    errln!("opened a new session on {}", session.client.server());
                 }
                 event => session.report_connection(&event),
             }

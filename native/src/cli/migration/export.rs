@@ -16,6 +16,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use super::backup_file;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::progress::progress;
 use crate::cli::console::terminal::print_error;
 use crate::cli::console::whole_file::is_standard;
@@ -94,14 +95,14 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
     };
     write().map_err(|error| failed(&format!("cannot write to {}: {error}", place.display())))?;
     let left = machine.tree().ephemeral_count();
-    eprintln!("{} znodes exported", machine.tree().count() - left);
+    errln!("{} znodes exported", machine.tree().count() - left);
     if left != 0 {
-        eprintln!("ephemeral znodes, which end with their sessions: {left}");
+        errln!("ephemeral znodes, which end with their sessions: {left}");
     }
-    eprintln!("{WAY_BACK}");
+    errln!("{WAY_BACK}");
     let mut modes = machine.tree().iter().map(|znode| znode.mode());
     if modes.any(|mode| matches!(mode, CreateMode::Ttl { .. })) {
-        eprintln!(
+        errln!(
             "There are TTL znodes: set extendedTypesEnabled=true in every zoo.cfg before step 5, or ZooKeeper deletes them."
         );
     }
@@ -130,8 +131,8 @@ fn refuse_used(directory: &Path, place: &Path) -> Result<(), Failure> {
 async fn save(session: &Session<'_>, root: &str, out: &mut impl Write) -> Result<(), Failure> {
     let end = lines_of(session, root, out).await?;
     match end.znodes {
-        1 => eprintln!("1 znode exported"),
-        znodes => eprintln!("{znodes} znodes exported"),
+        1 => errln!("1 znode exported"),
+        znodes => errln!("{znodes} znodes exported"),
     }
     for (what, number) in [
         ("quotas exported", end.quotas),
@@ -142,7 +143,7 @@ async fn save(session: &Session<'_>, root: &str, out: &mut impl Write) -> Result
         ),
     ] {
         if number != 0 {
-            eprintln!("{what}: {number}");
+            errln!("{what}: {number}");
         }
     }
     Ok(())

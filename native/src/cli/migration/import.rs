@@ -19,6 +19,7 @@ use super::export_file::{Contents, ExportFile, below, is_of_system};
 use crate::cli::access::quota;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::progress::progress;
 use crate::cli::console::signals::Signals;
 use crate::cli::remote::Session;
@@ -111,7 +112,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             Err(session.refuse(error, &format!("{why}; {rest}")))
         }
         Err(failure) => {
-            eprintln!("the import stopped early: {rest}");
+            errln!("the import stopped early: {rest}");
             Err(failure)
         }
     }

@@ -17,6 +17,7 @@ use super::advice::explain_for;
 use super::protection::Access;
 use crate::cli::args::payload::StandardInput;
 use crate::cli::console::failure::Failure;
+use crate::cli::console::print::errln;
 use crate::cli::console::terminal::for_stderr;
 
 /// An open session and the format of its output.
@@ -136,7 +137,7 @@ impl<'a> Session<'a> {
         self.client = client;
         (self.is_lost, self.events_closed) = (false, false);
         self.added.clear();
-        eprintln!("connected to {}", self.client.server());
+        errln!("connected to {}", self.client.server());
         Ok(())
     }
 
@@ -347,10 +348,10 @@ impl<'a> Session<'a> {
             {
                 let cause = self.client.disconnect_cause();
                 let why = for_stderr(cause.as_deref().unwrap_or(why(*reason)));
-                eprintln!("the connection was lost: {why}; reconnecting");
+                errln!("the connection was lost: {why}; reconnecting");
             }
             SessionEvent::Connected { .. } if core::mem::take(&mut self.is_lost) => {
-                eprintln!("connected to {}", self.client.server());
+                errln!("connected to {}", self.client.server());
             }
             _ => {}
         }

@@ -18,6 +18,8 @@ use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Context, Editor, ExternalPrinter, Helper};
 use tokio::sync::mpsc;
 
+use crate::cli::console::print::{errln, outln};
+
 /// Time limit for a completion.
 const COMPLETION_LIMIT: Duration = Duration::from_secs(1);
 /// Number of lines that the history file keeps.
@@ -93,7 +95,7 @@ impl Terminal {
         }
         match &mut self.printer {
             Some(print) => print(format!("{text}\n")),
-            None => println!("{text}"),
+            None => outln!("{text}"),
         }
     }
 }
@@ -112,7 +114,7 @@ fn edit(
         .and_then(Editor::<Words, FileHistory>::with_config);
     let mut editor = match editor {
         Ok(editor) => editor,
-        Err(error) => return eprintln!("cannot use this terminal: {error}"),
+        Err(error) => return errln!("cannot use this terminal: {error}"),
     };
     editor.set_helper(Some(Words {
         verbs,

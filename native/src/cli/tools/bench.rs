@@ -39,6 +39,7 @@ use self::paths::{Numbered, Paths};
 use self::server::Server;
 use self::traffic::Pattern;
 use self::wire::Template;
+use crate::cli::console::print::{errln, outln};
 use crate::cli::console::progress::styled_progress;
 use crate::cli::remote::{Auth, auth};
 
@@ -224,7 +225,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         measure_load(args)?
     };
     if args.json {
-        println!("{figures}")
+        outln!("{figures}")
     } else {
         print_plainly(&figures, 0)
     }
@@ -275,7 +276,7 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         load::run(&plan, paths, &mut |stage| show(&bar, &stage)).context("the benchmark failed")?;
     bar.finish_and_clear();
     if floor.is_none() && args.paths.is_none() {
-        eprintln!(
+        errln!(
             "{}{} znodes remain under {}: delete them with `otterkeeper deleteall {}`",
             if args.churn { "more than " } else { "" },
             args.keys,
@@ -416,13 +417,13 @@ fn print_plainly(figures: &Value, depth: usize) {
     for (name, value) in fields {
         let name = name.replace('_', " ");
         if value.is_object() {
-            println!("{:indent$}{name}", "", indent = depth * 2);
+            outln!("{:indent$}{name}", "", indent = depth * 2);
             print_plainly(value, depth + 1);
         } else {
             let text = value
                 .as_str()
                 .map_or_else(|| value.to_string(), str::to_owned);
-            println!("{:indent$}{name:<24}{text}", "", indent = depth * 2);
+            outln!("{:indent$}{name:<24}{text}", "", indent = depth * 2);
         }
     }
 }

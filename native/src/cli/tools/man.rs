@@ -6,6 +6,8 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::Command;
 
+use crate::cli::console::print::errln;
+
 /// Write a manual page for each command into a directory.
 ///
 /// `man` finds them in a directory such as ~/.local/share/man/man1.
@@ -20,7 +22,7 @@ pub(crate) fn run(args: &Args, commands: Command) -> anyhow::Result<ExitCode> {
     std::fs::create_dir_all(directory)
         .and_then(|()| clap_mangen::generate_to(commands, directory))
         .with_context(|| format!("cannot write to {}", directory.display()))?;
-    eprintln!(
+    errln!(
         "to read them, run `man -M DIRECTORY otterkeeper`, where DIRECTORY is the parent of {}",
         directory.display()
     );

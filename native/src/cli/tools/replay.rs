@@ -16,6 +16,7 @@ use otterkeeper_sim::trace::{Divergence, replay_calls};
 use otterkeeper_sim::wire::format::TRACE;
 use serde_json::{Map, Value, json};
 
+use crate::cli::console::print::outln;
 use crate::cli::console::terminal::print_error;
 use crate::cli::console::whole_file::{self, is_standard, refuse_terminal};
 
@@ -80,7 +81,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             let digest = |(id, digest): (&NodeId, &u64)| (id.to_string(), hex(*digest));
             let nodes: Map<String, Value> = replayed.nodes.iter().map(digest).collect();
             let (calls, digests) = (replayed.calls, replayed.digests);
-            println!(
+            outln!(
                 "{}",
                 json!({ "calls": calls, "digests_equal": digests, "nodes": nodes })
             );
@@ -104,7 +105,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 ),
             };
             print_error(&format!("{file}: at step {step}, {text}"));
-            println!("{}", json!({ "step": step, "error": text }));
+            outln!("{}", json!({ "step": step, "error": text }));
             Ok(ExitCode::FAILURE)
         }
     }
@@ -123,7 +124,7 @@ fn again(args: &Args, file: &str, script: &str) -> anyhow::Result<ExitCode> {
         Ok(sim) => sim,
         Err(wrong) => {
             print_error(&format!("{file}: {wrong}"));
-            println!("{}", json!({ "error": wrong }));
+            outln!("{}", json!({ "error": wrong }));
             return Ok(ExitCode::FAILURE);
         }
     };
@@ -131,7 +132,7 @@ fn again(args: &Args, file: &str, script: &str) -> anyhow::Result<ExitCode> {
         let violated = sim.counterexamples().iter().map(|one| one.property.name());
         let broken: Vec<Value> = violated.map(Value::from).collect();
         let (events, digest) = (sim.events(), hex(sim.digest()));
-        println!(
+        outln!(
             "{}",
             json!({ "events": events, "digest": digest, "broken": broken })
         );

@@ -21,6 +21,7 @@ use otterkeeper_sim::sim::swarm::{Profile, Reached, SeedOptions, SeedOutcome, si
 use otterkeeper_sim::trace::wire::encode_calls;
 use serde_json::{Map, Value, json};
 
+use crate::cli::console::print::{errln, outln};
 use crate::cli::console::progress::styled_progress;
 use crate::cli::console::terminal::print_error;
 
@@ -73,11 +74,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         "standard output is used for the results: specify a file for --trace and --shrink"
     );
     if args.speed {
-        println!("{}", speed::measure());
+        outln!("{}", speed::measure());
         return Ok(ExitCode::SUCCESS);
     }
     if args.profile == REGIONS {
-        println!("{}", regions::measure(args.from));
+        outln!("{}", regions::measure(args.from));
         return Ok(ExitCode::SUCCESS);
     }
     if let Some(wanted) = &args.find {
@@ -111,7 +112,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                     "seed {} ({}) violated {} after event {}: {}",
                     outcome.seed, outcome.plan, failure.name, failure.event, failure.text
                 ));
-                eprintln!("  to reproduce it: {}", again(&args, outcome.seed));
+                errln!("  to reproduce it: {}", again(&args, outcome.seed));
             });
         }
         tally.add(&outcome);
@@ -121,16 +122,16 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         match tally.failed.keys().next() {
             Some(&seed) => record(seed, &options, path)?,
             None if args.seeds == 1 => record(args.from, &options, path)?,
-            None => eprintln!("no seed failed, so {} was not written", path.display()),
+            None => errln!("no seed failed, so {} was not written", path.display()),
         }
     }
     if let Some(path) = &args.shrink {
         match tally.failed.keys().next() {
             Some(&seed) => shrink(seed, &options, path)?,
-            None => eprintln!("no seed failed, so {} was not written", path.display()),
+            None => errln!("no seed failed, so {} was not written", path.display()),
         }
     }
-    println!(
+    outln!(
         "{}",
         tally.summary(&args, started.elapsed().as_millis() as u64)
     );
@@ -188,7 +189,7 @@ fn record(seed: u64, options: &SeedOptions, path: &PathBuf) -> anyhow::Result<()
     let trace = outcome.trace.unwrap_or_default();
     std::fs::write(path, encode_calls(&trace))
         .with_context(|| format!("cannot write the trace to {}", path.display()))?;
-    eprintln!(
+    errln!(
         "wrote seed {seed} to {}; replay it with: otterkeeper replay {}",
         path.display(),
         path.display()
@@ -212,7 +213,7 @@ fn shrink(seed: u64, options: &SeedOptions, path: &PathBuf) -> anyhow::Result<()
     std::fs::write(path, small.script())
         .with_context(|| format!("cannot write the script to {}", path.display()))?;
     let (faults, path) = (small.deeds.len(), path.display());
-    eprintln!(
+    errln!(
         "wrote seed {seed} with {faults} faults to {path}; move the file to tests/scripts to keep it as a test"
     );
     Ok(())

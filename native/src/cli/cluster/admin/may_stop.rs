@@ -10,6 +10,7 @@ use super::operator::{Failed, Operator};
 use super::survey::cluster_of;
 use crate::cli::args::time_spans;
 use crate::cli::console::failure::{FAILED, UNREACHABLE};
+use crate::cli::console::print::errln;
 
 #[derive(clap::Args)]
 pub(super) struct Args {
@@ -54,7 +55,7 @@ impl Args {
         if let Some(id) = self.member {
             cluster.may_stop(id)?;
             if let Some(warning) = cluster.stop_warning(id) {
-                eprintln!("warning: {warning}");
+                errln!("warning: {warning}");
             }
             return Ok(format!("member {id} may stop"));
         }

@@ -14,6 +14,7 @@ use super::outcome::Goal;
 use super::pending;
 use super::survey::statuses;
 use crate::cli::console::failure::MISUSED;
+use crate::cli::console::print::errln;
 
 /// An empty server greets the members twice a second, so those that run have been noticed after this time.
 const ALL_HAVE_GREETED: Duration = Duration::from_millis(1_200);
@@ -94,14 +95,14 @@ async fn advise_on_cluster_id(leader: &Leader<'_>) {
             .as_ref()
             .and(it.summary.cluster.as_ref())
     }) {
-        eprintln!(
+        errln!(
             "So that a lost disk never founds a second cluster, give every member this setting:"
         );
-        eprintln!("cluster-id = \"{id}\"");
+        errln!("cluster-id = \"{id}\"");
     }
     let warnings = statuses(&answers).flat_map(|(_, it)| &it.summary.warnings);
     for warning in warnings.filter(|it| it.kind == Warning::COULD_FOUND_RIVAL) {
-        eprintln!("warning: {}", warning.message);
+        errln!("warning: {}", warning.message);
     }
 }
 

@@ -12,6 +12,7 @@ use super::leader::Leader;
 use super::operator::Failed;
 use super::outcome::{Goal, Request};
 use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::print::errln;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
 const ASK_LIMIT: Duration = Duration::from_secs(2);
@@ -218,7 +219,7 @@ impl<'a> Watch<'a> {
             .as_ref()
             .is_some_and(|it| !it.unreachable.is_empty());
         if !now.unreachable.is_empty() && !was_blocked {
-            eprintln!("member {} {}", self.id, outlook(&now));
+            errln!("member {} {}", self.id, outlook(&now));
         }
         let position = |it: &PendingChange| (it.matched, it.copied_bytes);
         if self.last.as_ref().map(position) != Some(position(&now)) {
@@ -247,7 +248,7 @@ impl<'a> Watch<'a> {
         let left = left.map_or_else(String::new, |it| {
             format!(", about {} left", HumanDuration(it))
         });
-        eprintln!(
+        errln!(
             "member {} has copied {} of {}{left}",
             self.id,
             HumanBytes(copied),

@@ -11,6 +11,7 @@ use super::operator::{Failed, Operator};
 use super::survey::{no_leader, reachable, said, several_clusters, survey};
 use crate::cli::args::time_spans;
 use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::print::errln;
 use crate::cli::remote::http::exchange;
 
 const ASK_EVERY: Duration = Duration::from_millis(100);
@@ -42,7 +43,7 @@ impl Args {
             let report = self.ask(&mirror, method).await?;
             for caveat in report.caveats {
                 if caveats.insert(caveat.clone()) {
-                    eprintln!("warning: {caveat}");
+                    errln!("warning: {caveat}");
                 }
             }
             if let Some(switch) = report.done {
@@ -53,7 +54,7 @@ impl Args {
                 return Err(Failed(1, self.timed_out(&told, report.requested)));
             }
             if told != report.obstacles && !report.obstacles.is_empty() {
-                eprintln!("waiting: {}", report.obstacles.join("; "));
+                errln!("waiting: {}", report.obstacles.join("; "));
             }
             told = report.obstacles;
             sleep(ASK_EVERY).await;

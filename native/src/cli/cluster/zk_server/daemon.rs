@@ -17,6 +17,7 @@ use otterkeeper_server::storage::identity::random;
 
 use super::layout::Layout;
 use super::pid_file::{Owner, PidFile};
+use crate::cli::console::print::outln;
 
 /// A server that has not opened its ports by then, but runs, is loading its data and counts as started.
 const START_LIMIT: Duration = Duration::from_secs(20);
@@ -31,19 +32,19 @@ pub(super) fn start(layout: &Layout) -> anyhow::Result<bool> {
     let path = layout.pid_file()?;
     announce("Starting")?;
     let pid_file = PidFile::create(&path).with_context(|| unwritable(&path));
-    let pid_file = pid_file.inspect_err(|_| println!("FAILED TO WRITE PID"))?;
+    let pid_file = pid_file.inspect_err(|_| outln!("FAILED TO WRITE PID"))?;
     match pid_file.owner()? {
         Owner::Server(pid) | Owner::ZooKeeper(pid) => {
-            println!("already running as process {pid}.");
+            outln!("already running as process {pid}.");
             Ok(false)
         }
         Owner::Starting => {
-            println!("already starting.");
+            outln!("already starting.");
             Ok(false)
         }
         Owner::Nobody => {
-            launch(layout, &pid_file, &path).inspect_err(|_| println!("FAILED TO START"))?;
-            println!("STARTED");
+            launch(layout, &pid_file, &path).inspect_err(|_| outln!("FAILED TO START"))?;
+            outln!("STARTED");
             Ok(true)
         }
     }
@@ -131,11 +132,11 @@ pub(super) fn stop(layout: &Layout) -> anyhow::Result<()> {
     announce("Stopping")?;
     if !path.try_exists()? {
         let path = path.display();
-        println!("no zookeeper to stop (could not find file {path})");
+        outln!("no zookeeper to stop (could not find file {path})");
         return Ok(());
     }
-    end(&path).inspect_err(|_| println!("FAILED TO STOP"))?;
-    println!("STOPPED");
+    end(&path).inspect_err(|_| outln!("FAILED TO STOP"))?;
+    outln!("STOPPED");
     Ok(())
 }
 
@@ -169,7 +170,7 @@ fn end(path: &Path) -> anyhow::Result<()> {
 }
 
 fn announce(action: &str) -> io::Result<()> {
-    print!("{action} zookeeper ... ");
+    write!(io::stdout(), "{action} zookeeper ... ")?;
     io::stdout().flush()
 }
 

@@ -11,6 +11,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::time::timeout;
 
 use super::layout::{Layout, surroundings};
+use crate::cli::console::print::{errln, outln};
 use crate::cli::remote::protection::Access;
 
 const LIMIT: Duration = Duration::from_secs(10);
@@ -26,9 +27,7 @@ pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
         None => StatusPort::read(&layout.zoo_cfg, &around)?,
     };
     let Some(at) = at else {
-        println!(
-            "Unable to find either secure or unsecure client port in any configs. Terminating."
-        );
+        outln!("Unable to find either secure or unsecure client port in any configs. Terminating.");
         return Ok(false);
     };
     let address = at.address();
@@ -37,7 +36,7 @@ pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
         port,
         is_secure,
     } = at;
-    println!("Client port found: {port}. Client address: {host}. Client SSL: {is_secure}.");
+    outln!("Client port found: {port}. Client address: {host}. Client SSL: {is_secure}.");
     let mut tls = None;
     if is_secure {
         let own = match saved {
@@ -53,12 +52,12 @@ pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
         .and_then(|mode| Ok(mode?))
     {
         Ok(mode) => {
-            println!("{mode}");
+            outln!("{mode}");
             Ok(true)
         }
         Err(cause) => {
-            eprintln!("{address}: {cause}");
-            println!("Error contacting service. It is probably not running.");
+            errln!("{address}: {cause}");
+            outln!("Error contacting service. It is probably not running.");
             Ok(false)
         }
     }

@@ -16,6 +16,7 @@ use super::floor::Floor;
 use super::server::Server;
 use super::wire::Template;
 use super::{Args, round, setup, usage, value};
+use crate::cli::console::print::errln;
 
 /// What the clients of one run share.
 struct Run<'a> {
@@ -68,7 +69,7 @@ pub(super) fn run(args: &Args, pattern: Pattern) -> anyhow::Result<Value> {
     }
     if floor.is_none() {
         let root = &args.root;
-        eprintln!("znodes remain under {root}: delete them with `otterkeeper deleteall {root}`");
+        errln!("znodes remain under {root}: delete them with `otterkeeper deleteall {root}`");
     }
     Ok(report)
 }

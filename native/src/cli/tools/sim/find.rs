@@ -8,6 +8,7 @@ use clap::builder::PossibleValuesParser;
 use otterkeeper_sim::scenario::{Search, Wanted};
 use serde_json::json;
 
+use crate::cli::console::print::outln;
 use crate::cli::console::progress::styled_progress;
 
 /// Number of events between two updates of the progress bar.
@@ -35,7 +36,7 @@ pub(super) fn find(
     }
     bar.finish_and_clear();
     let Some(record) = search.result() else {
-        println!(
+        outln!(
             "{}",
             json!({ "find": wanted.name(), "nodes": nodes, "found": false })
         );
@@ -46,7 +47,7 @@ pub(super) fn find(
             .with_context(|| format!("cannot write the script to {}", path.display()))?;
     }
     let (drawn, needed) = search.lengths().unwrap_or_default();
-    println!(
+    outln!(
         "{}",
         json!({
             "find": wanted.name(),

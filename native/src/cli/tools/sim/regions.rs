@@ -9,6 +9,8 @@ use otterkeeper_sim::request::{CreateMode, Op, Request};
 use otterkeeper_sim::sim::{CallEnd, ClientId, Sim, SimAction, SimSettings};
 use serde_json::{Value, json};
 
+use crate::cli::console::print::outln;
+
 /// The time in ms that a message takes there and back, between the first and the second region, and so on.
 const ROUND_TRIPS: [(u64, u64, u64); 3] = [(1, 2, 30), (1, 3, 80), (2, 3, 150)];
 const REGIONS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -74,7 +76,7 @@ fn print(timeouts: &Timeouts, latencies: &[Latency], elections: u64, gaps: &[f64
         election_spread,
         heartbeat,
     } = timeouts;
-    println!(
+    outln!(
         "{name}: --election-min-ms {election_min} --election-spread-ms {election_spread} --heartbeat-ms {heartbeat}"
     );
     let mut table = Table::new();
@@ -85,8 +87,8 @@ fn print(timeouts: &Timeouts, latencies: &[Latency], elections: u64, gaps: &[f64
         let figures = [one.write_ms, one.read_ms].map(|ms| format!("{ms:.0}"));
         table.add_row([cells, figures].concat());
     }
-    println!("{table}");
-    println!(
+    outln!("{table}");
+    outln!(
         "elections in {} minutes with packet loss: {elections}; writes stop for {:.0} ms after the leader fails (median of {KILLS}), {:.0} ms at most\n",
         CALM.as_ms() / 60_000,
         median(gaps),
