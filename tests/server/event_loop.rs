@@ -1,7 +1,8 @@
 //! Many connections at once do not hold up the node, and a delay is reported.
 
+use core::net::SocketAddr;
 use core::time::Duration;
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::thread::sleep;
 
 use otterkeeper_rig::wire::{Jute, Wire, error_of, is_event};
