@@ -384,11 +384,11 @@ pub mod wire {
 #[cfg(feature = "node")]
 pub mod node {
     pub use otterkeeper_node::node::{
-        Admin, Boot, BootError, CloseCause, CloseReason, ConnView, CopyProgress, Damage, DataNow,
-        Deferred, DiskSpace, Inheritance, Input, Node, NodeInput, NodeOutput, Note, Notice,
-        Objection, Outage, Output, PeerReport, PeerState, PeerView, ReadNow, Reconfigure, Records,
-        RefusalCause, SavePart, SnapshotImage, SnapshotStage, View, WithheldView, digest_id,
-        reaches_mark, reaches_mark_with,
+        Admin, Boot, BootError, Candidacy, CloseCause, CloseReason, ConnView, CopyProgress, Damage,
+        DataNow, Deferred, DiskSpace, Inheritance, Input, Node, NodeInput, NodeOutput, Note,
+        Notice, Objection, Outage, Output, PeerReport, PeerState, PeerView, ReadNow, Reconfigure,
+        Records, RefusalCause, SavePart, SnapshotImage, SnapshotStage, View, WithheldView,
+        digest_id, reaches_mark, reaches_mark_with,
     };
     #[doc(hidden)]
     pub use otterkeeper_protocol::request::Hangup;

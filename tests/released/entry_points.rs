@@ -104,7 +104,9 @@ fn a_seed_runs_alike_through_both() {
 fn later_settings_never_vanish_from_a_trace() {
     let has_later_settings = |options: &SeedOptions| {
         let mut nodes = (1..=20).map(|seed| plan_seed(seed, options).0.node);
-        nodes.any(|node| node.waits_for_slow_disks || node.outage_grace != Span(0))
+        nodes.any(|node| {
+            node.waits_for_slow_disks || node.prefers_near_successor || node.outage_grace != Span(0)
+        })
     };
     assert!(has_later_settings(&SeedOptions::default()));
     assert!(!has_later_settings(&Options::default().into()));

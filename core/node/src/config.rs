@@ -143,6 +143,9 @@ pub struct NodeConfig {
     /// Whether leadership transfers and snapshot transfers allow for a member whose disk is slow.
     /// Servers have this.
     pub waits_for_slow_disks: bool,
+    /// Whether a leader chooses the nearest of equally good successors, instead of the one with the
+    /// lowest ID. Servers have this.
+    pub prefers_near_successor: bool,
     /// Time after which an unanswered message between members is sent again: a snapshot part, a probe, a read
     /// index request or a forwarded command.
     pub retry: Span,
@@ -282,6 +285,7 @@ impl NodeConfig {
             leaderless_limit: Span::from_ms(800),
             outage_grace: Span(0),
             waits_for_slow_disks: false,
+            prefers_near_successor: false,
             retry: Span::from_ms(200),
             catch_up_rounds: 10,
             change_limit: Span::from_ms(60_000),
@@ -341,6 +345,7 @@ impl NodeConfig {
             apply_later_from: APPLY_LATER_FROM,
             outage_grace: OUTAGE_GRACE,
             waits_for_slow_disks: true,
+            prefers_near_successor: true,
             watches_per_connection: 1_000_000,
             ephemerals_per_session: 100_000,
             // The flight recorder keeps the notes.

@@ -19,7 +19,7 @@ pub use crate::node::facts::{Handover, TreeLimit, Unfit, Verdicts, WrongClock};
 pub use crate::node::input_kinds::InputKinds;
 pub use crate::node::snapshots::SnapshotHealth;
 pub use crate::node::transfers::FailedTransfer;
-use crate::node::{CloseCause, View};
+use crate::node::{Candidacy, CloseCause, View};
 pub use crate::wire::snapshot::salvage::{Losses, Salvage};
 
 /// The unreachable voters for which this leader holds back the pending membership change.
@@ -111,6 +111,18 @@ pub const fn verdicts(view: View<'_>) -> &Verdicts {
 #[must_use]
 pub fn unfitness(view: View<'_>) -> Vec<Unfit> {
     view.unfitness()
+}
+
+/// This member's leader and what to tell it, unless this member leads or has no leader priority.
+#[must_use]
+pub fn candidacy(view: View<'_>, is_stopping: bool) -> Option<(NodeId, Candidacy)> {
+    view.candidacy(is_stopping)
+}
+
+/// This member's leader priority.
+#[must_use]
+pub const fn leader_priority(view: View<'_>) -> u32 {
+    view.leader_priority()
 }
 
 /// About how much memory this member's watches and sessions need.

@@ -35,8 +35,8 @@ pub use self::boot::sync_mark::reaches_mark_with;
 pub use self::cause::{CloseCause, RefusalCause};
 pub use self::clients::{ConnView, Deferred};
 pub use self::io::{
-    Admin, Boot, BootError, Damage, DataNow, DiskSpace, NodeInput, NodeOutput, Note, PeerReport,
-    ReadNow, SavePart, SnapshotImage, SnapshotStage,
+    Admin, Boot, BootError, Candidacy, Damage, DataNow, DiskSpace, NodeInput, NodeOutput, Note,
+    PeerReport, ReadNow, SavePart, SnapshotImage, SnapshotStage,
 };
 pub use self::leader::auto_join::Objection;
 #[doc(hidden)]
@@ -282,6 +282,7 @@ impl Node {
         // A cluster of one member commits without a message.
         self.apply_committed();
         self.follow_voters();
+        self.facts.priorities.follow_leader(&self.replica);
         self.transfers.step(&mut self.replica);
         self.admin.step(&mut self.clients, &mut self.replica);
         self.clients.serve_confirmed(&mut self.replica);
@@ -446,7 +447,10 @@ impl Node {
                     }
                 }
                 Effect::Confirmed { number, index } => self.clients.confirmed(number, index),
-                Effect::Transferred { to, end } => self.transfers.ended(to, end, replica),
+                Effect::Transferred { to, end } => {
+                    self.facts.priorities.transfer_ended(end, replica);
+                    self.transfers.ended(to, end, replica);
+                }
             }
         }
     }

@@ -7,6 +7,7 @@ mod clocks;
 mod disk;
 mod fitness;
 mod memory;
+mod priority;
 #[cfg(test)]
 mod tests;
 
@@ -18,11 +19,13 @@ use self::disk::Shortage;
 pub use self::fitness::{Handover, Unfit};
 pub use self::memory::TreeLimit;
 pub(super) use self::memory::client_bytes;
+use self::priority::Priorities;
 use super::Node;
 use super::io::{Damage, DiskSpace, PeerReport};
 use super::replica::Replica;
 use super::replica::reply_limit::ReplyLimit;
 use crate::base::id::{Index, NodeId};
+use crate::base::time::Time;
 use crate::raft::Effect;
 
 /// What a node has concluded from the facts, for its driver to show and to tell peers.
@@ -40,6 +43,8 @@ pub struct Verdicts {
     pub complaint: Option<(NodeId, Index)>,
     /// This member's last attempt to give up its leadership because it is unfit.
     pub handover: Option<Handover>,
+    /// When this member last began to hand over to one of a higher leader priority, and to which.
+    pub priority_handover: Option<(Time, NodeId)>,
 }
 
 #[derive(Clone, Default)]
@@ -49,6 +54,7 @@ pub(super) struct Facts {
     peers: Vec<PeerReport>,
     shortage: Shortage,
     clocks: Clocks,
+    pub(super) priorities: Priorities,
     /// The configuration that the verdicts are for; `None` if the driver reports no facts.
     judged: Option<Index>,
     pub(super) verdicts: Verdicts,
@@ -102,6 +108,7 @@ impl Node {
         facts.peers = peers;
         self.limit_clients();
         self.leave_leadership_to_the_fit(effects);
+        self.hand_over_by_priority(effects);
     }
 
     /// A voter's limits end with its vote, without waiting for the next report.

@@ -42,7 +42,7 @@ kinds! {
         Admin, CallerGone, EndSession, FoundingLevel, RaiseLevel, Identified,
         ZooKeeperClient, ClientIdentified, ReadyReply, ProbeLeader, DeferRepliesFrom, LongRequest,
         Provisional, Yield, PeerPromise, EarlierPromise, OldCopy, DiskSpace, MemoryShare, Damage,
-        PeerReports;
+        PeerReports, RateLimit, LeaderPriority, Candidacy;
     exempt:
         Plant => "only tests send it",
         WrongClocks => "kept for released programs; servers report `PeerReports`",

@@ -57,6 +57,7 @@ impl Node {
                 {
                     expiry::extend_deadlines(replica.now.since(since), replica);
                 }
+                self.facts.priorities.time_write(replica);
                 replica.raft.written(replica.now, id, effects);
             }
             NodeInput::Saved(id) => self.snapshots.saved(id, replica, effects),
@@ -85,6 +86,11 @@ impl Node {
             NodeInput::MemoryShare(share) => self.take_memory_share(share),
             NodeInput::Damage(damage) => self.take_damage(damage),
             NodeInput::PeerReports(peers) => self.take_peer_reports(peers, effects),
+            NodeInput::RateLimit(limit) => replica.config.requests_per_second = limit,
+            NodeInput::LeaderPriority(priority) => self.facts.priorities.own = priority,
+            NodeInput::Candidacy { from, candidacy } => {
+                self.facts.priorities.hear(from, candidacy, replica);
+            }
             NodeInput::RewriteSnapshot => self.snapshots.repair(Index(0)),
             NodeInput::SaveFailed(id) => self.snapshots.save_failed(id, replica),
             NodeInput::OldCopy => {

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-pub use self::facts::{Damage, DiskSpace, PeerReport};
+pub use self::facts::{Candidacy, Damage, DiskSpace, PeerReport};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
@@ -244,6 +244,18 @@ pub enum NodeInput {
     Damage(Damage),
     /// What each peer last said about itself. Report it about once a second.
     PeerReports(Vec<PeerReport>),
+    /// Changes [`NodeConfig::requests_per_second`](crate::config::NodeConfig::requests_per_second).
+    RateLimit(u32),
+    /// This member's leader priority, which is 0 at the start. A leader hands over to a voter whose
+    /// priority is higher, if its [`Candidacy`] allows that.
+    LeaderPriority(u32),
+    /// What a peer with a leader priority has just told this member.
+    Candidacy {
+        /// The peer.
+        from: NodeId,
+        /// Its report.
+        candidacy: Candidacy,
+    },
 }
 
 impl NodeInput {

@@ -8,7 +8,7 @@ use super::access::Identities;
 use super::facts::{Unfit, Verdicts, client_bytes};
 use super::snapshots::{CopyProgress, SnapshotHealth};
 use super::transfers::FailedTransfer;
-use super::{CloseCause, ConnView, Node, Outage};
+use super::{Candidacy, CloseCause, ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::config::NodeConfig;
@@ -254,6 +254,14 @@ impl<'a> View<'a> {
 
     pub(crate) fn unfitness(&self) -> Vec<Unfit> {
         self.node.unfitness(self.id()).collect()
+    }
+
+    pub(crate) fn candidacy(&self, is_stopping: bool) -> Option<(NodeId, Candidacy)> {
+        self.node.candidacy(is_stopping)
+    }
+
+    pub(crate) const fn leader_priority(&self) -> u32 {
+        self.node.leader_priority()
     }
 
     pub(crate) fn client_bytes(&self) -> u64 {

@@ -28,6 +28,7 @@ pub(super) struct RaftConfig {
     pub(super) disk_stall_limit: Span,
     pub(super) stall_limit_max: Span,
     pub(super) waits_for_slow_disks: bool,
+    pub(super) prefers_near_successor: bool,
 
     // Reads and clocks.
     pub(super) lease_reads: bool,
@@ -72,6 +73,7 @@ impl RaftConfig {
             disk_stall_limit: config.disk_stall_limit,
             stall_limit_max: config.stall_limit_max(),
             waits_for_slow_disks: config.waits_for_slow_disks,
+            prefers_near_successor: config.prefers_near_successor,
             lease_reads: config.lease_reads,
             clock_drift_per_mille: config.clock_drift_per_mille,
             stamp_ahead_limit: config.stamp_ahead_limit,

@@ -40,10 +40,11 @@ impl Field<'_> {
 /// Applies `settings server`. Rules that servers gained after these words were released need words
 /// of their own, so that older scripts and links replay as they did.
 pub(super) fn server(node: NodeConfig) -> NodeConfig {
-    let newer_rules = (node.outage_grace, node.waits_for_slow_disks);
-    let mut node = node.for_server();
-    (node.outage_grace, node.waits_for_slow_disks) = newer_rules;
-    node
+    let mut server = node.clone().for_server();
+    server.outage_grace = node.outage_grace;
+    server.waits_for_slow_disks = node.waits_for_slow_disks;
+    server.prefers_near_successor = node.prefers_near_successor;
+    server
 }
 
 /// The settings by their names in scripts.
@@ -69,6 +70,7 @@ pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static st
         ("leaderless", Time(&mut node.leaderless_limit)),
         ("outage-grace", Time(&mut node.outage_grace)),
         ("slow-disks", Switch(&mut node.waits_for_slow_disks)),
+        ("near-successor", Switch(&mut node.prefers_near_successor)),
         ("retry", Time(&mut node.retry)),
         ("change-limit", Time(&mut node.change_limit)),
         ("farewell", Time(&mut node.farewell)),

@@ -57,6 +57,8 @@ hard_paths! {
     crashes_after_handing_over_for_a_full_disk,
     /// ZooKeeper clients kept their connections through a brief or partial fault.
     troubles_ridden_out,
+    /// A leader handed over to a member of higher priority that had led or failed before.
+    priority_handovers_after_a_wait,
     // The reference model in `swarm::api` counts the rest.
     one_shot_watches_fired_by_a_reconnect,
     one_shot_watches_kept_across_a_reconnect,

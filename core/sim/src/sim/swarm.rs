@@ -3,8 +3,9 @@
 //! healed, and the cluster must work again (`heal`). Half of the seeds end with an `ordeal`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
 //! quarter follow one from empty disks on (`life`). Some run one short of memory or disk space
-//! (`scarcity`), one whose clients use the whole API (`api`), or one that changes its leader or its
-//! members on `slow_disks`. `reached` counts the situations that came up.
+//! (`scarcity`), one whose clients use the whole API (`api`), one that changes its leader or its
+//! members on `slow_disks`, or one with leader `priorities`. `reached` counts the situations that
+//! came up.
 
 mod ambush;
 mod api;
@@ -17,6 +18,7 @@ mod load;
 mod ordeal;
 mod phase;
 mod plan;
+mod priorities;
 mod reached;
 mod refusals;
 mod scarcity;
@@ -239,7 +241,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     let refuses = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_refusals);
     if failure.is_none() && refuses && options.checks && Rng::stream(seed, 98).chance(250) {
         gathered.last.clear();
-        failure = refusals::run(seed, sim.flaw, &mut plan);
+        failure = refusals::run(seed, sim.flaw, (&mut plan, &mut sent));
     }
     let mut hard_paths = sim.hard_paths;
     let uses_api = options.profile == Profile::Mixed && sim.flaw.is_none();
@@ -270,6 +272,11 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     if failure.is_none() && slows_disks && options.checks && Rng::stream(seed, 60).chance(120) {
         gathered.last.clear();
         failure = slow_disks::run(seed, None, &mut plan);
+    }
+    let ranks_members = options.profile == Profile::Mixed && sim.flaw.is_none();
+    if failure.is_none() && ranks_members && options.checks && Rng::stream(seed, 63).chance(40) {
+        gathered.last.clear();
+        failure = priorities::run(seed, (&mut plan, &mut sent), &mut hard_paths);
     }
     SeedOutcome {
         seed,

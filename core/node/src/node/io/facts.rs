@@ -1,8 +1,11 @@
 //! The facts that a driver reports about its machine and its peers.
 
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId};
+use crate::base::time::Span;
 
 /// The space on the disk that holds a member's data, in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -61,4 +64,19 @@ impl PeerReport {
             rejected: None,
         }
     }
+}
+
+/// What a member with a leader priority tells its leader once a second. The default rules it out.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Candidacy {
+    /// Its leader priority.
+    pub priority: u32,
+    /// Whether it serves clients, knows of no defect of its own, and is not stopping.
+    pub is_ready: bool,
+    /// The other members that it is connected to.
+    pub reaches: Vec<NodeId>,
+    /// How long its recent log writes took; `None` if it has had none.
+    pub sync_time: Option<Span>,
 }

@@ -11,13 +11,16 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use self::limits::Retry;
-use crate::base::id::{LogId, NodeId};
+use crate::base::id::{Index, LogId, NodeId};
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::raft::message::Message;
 use crate::raft::note::{Note, TransferEnd, TransferStage};
-use crate::raft::replication::progress::Stream;
+use crate::raft::replication::progress::Progress;
 use crate::raft::{Effect, Raft, State};
+
+/// Round trips are compared in steps of this length, because shorter differences are noise.
+const SAME_DISTANCE: Span = Span::from_ms(5);
 
 /// A leadership transfer. It outlives the leadership, because only the next leader shows how it ended.
 #[derive(Clone, Copy)]
@@ -247,24 +250,42 @@ impl Raft {
         !self.unfit.contains(&id) || self.config.has(Flaw::UnfitSuccessorChosen)
     }
 
-    /// The voter with the longest log, among those that have answered within the longest election
-    /// timeout and whose clocks are not known to be wrong. Fit ones take precedence.
+    /// Whether this voter could take over, and has stored the log up to `index`.
+    pub(crate) fn is_successor_at(&self, id: NodeId, index: Index) -> bool {
+        let mut able = self.possible_successors();
+        self.is_fit(id) && able.any(|peer| peer.id == id && peer.matched >= index)
+    }
+
+    /// The possible successor with the longest log. Fit ones take precedence.
     fn successor(&self) -> Option<NodeId> {
-        let State::Leader(leadership) = &self.state else {
-            return None;
+        let distance = |peer: &Progress| match peer.round_trip {
+            _ if !self.config.prefers_near_successor => 0,
+            Some(round_trip) => round_trip.0 / SAME_DISTANCE.0,
+            None => u64::MAX,
+        };
+        let best = self.possible_successors().max_by_key(|peer| {
+            let tie_breaker = Reverse((distance(peer), peer.id));
+            (self.is_fit(peer.id), peer.matched, tie_breaker)
+        });
+        best.map(|peer| peer.id)
+    }
+
+    /// The voters that have answered within the longest election timeout, and whose clocks are not
+    /// known to be wrong.
+    fn possible_successors(&self) -> impl Iterator<Item = &Progress> {
+        let peers = match &self.state {
+            State::Leader(leadership) => &leadership.peers[..],
+            _ => &[],
         };
         let lately = self.now - self.config.election_max;
-        let voters = self.membership.voters();
-        let able = leadership.peers.iter().filter(|peer| {
-            // A member that restarted with a complete log stays in the probe state until the next entry.
-            let follows = matches!(peer.stream, Stream::Replicate(_))
-                || peer.matched == self.log.last().index;
+        peers.iter().filter(move |peer| {
+            // A member that restarted with a complete log stays in the probe state until the next
+            // entry.
+            let follows = peer.is_streaming() || peer.matched == self.log.last().index;
             follows
-                && lately <= peer.answered
-                && voters.contains(&peer.id)
+                && peer.answered >= lately
+                && self.membership.voters().contains(&peer.id)
                 && (!self.has_wrong_clock(peer.id) || self.config.has(Flaw::UnfitSuccessorChosen))
-        });
-        able.max_by_key(|peer| (self.is_fit(peer.id), peer.matched, Reverse(peer.id)))
-            .map(|peer| peer.id)
+        })
     }
 }

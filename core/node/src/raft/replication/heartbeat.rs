@@ -77,10 +77,14 @@ impl Raft {
         let State::Leader(leadership) = &mut self.state else {
             return;
         };
-        let sent = leadership.sent_at(round).unwrap_or_default();
+        let sent = leadership.sent_at(round);
         let Some(peer) = leadership.peer_mut(from) else {
             return;
         };
+        if let Some(sent) = sent {
+            peer.time_round_trip(self.now.since(sent));
+        }
+        let sent = sent.unwrap_or_default();
         // A reply confirms only the round that it names: a later one may not have arrived.
         peer.round = peer.round.max(round);
         if self.config.has(Flaw::LateAnswersConfirm) {

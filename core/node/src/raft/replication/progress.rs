@@ -52,6 +52,8 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) answered: Time,
     /// When its last reply arrived. Unlike `answered`, this advances however long a round trip is.
     pub(in crate::raft) heard: Time,
+    /// The time that it takes to answer a heartbeat; `None` until it has answered one.
+    pub(in crate::raft) round_trip: Option<Span>,
     /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
     pub(in crate::raft) promised: Time,
     /// The last entry of the snapshot that the peer catches up from, until it has all committed
@@ -142,11 +144,20 @@ impl Progress {
             round: 0,
             answered: now,
             heard: now,
+            round_trip: None,
             promised: Time(0),
             resumes_after: None,
             learner: None,
             removed: None,
         }
+    }
+
+    /// The estimate rises slowly, so that one late answer does not make a near peer look far.
+    pub(in crate::raft) fn time_round_trip(&mut self, took: Span) {
+        let highest = self
+            .round_trip
+            .map_or(took, |usual| usual + Span::from_ms(1));
+        self.round_trip = Some(took.min(highest));
     }
 
     /// Notes that clients of the peer wait for the commit of this entry.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
 use crate::base::time::Span;
 use crate::config::Flaw;
-use crate::node::{Admin, Damage, DiskSpace, NodeInput, PeerReport};
+use crate::node::{Admin, Candidacy, Damage, DiskSpace, NodeInput, PeerReport};
 use crate::request::{CloseReason, Identity, NodeRequest, Request};
 use crate::wire::WireError;
 use crate::wire::codec::{decoded, encoded};
@@ -64,6 +64,9 @@ enum Enclosed {
     MemoryShare(Option<u64>),
     Damage(Damage),
     PeerReports(Vec<PeerReport>),
+    RateLimit(u32),
+    LeaderPriority(u32),
+    Candidacy(NodeId, Candidacy),
 }
 
 impl StoredInput {
@@ -122,6 +125,9 @@ impl StoredInput {
             NodeInput::MemoryShare(share) => Enclosed::MemoryShare(share).seal(),
             NodeInput::Damage(damage) => Enclosed::Damage(damage).seal(),
             NodeInput::PeerReports(peers) => Enclosed::PeerReports(peers).seal(),
+            NodeInput::RateLimit(limit) => Enclosed::RateLimit(limit).seal(),
+            NodeInput::LeaderPriority(priority) => Enclosed::LeaderPriority(priority).seal(),
+            NodeInput::Candidacy { from, candidacy } => Enclosed::Candidacy(from, candidacy).seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -221,6 +227,9 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::MemoryShare(share) => NodeInput::MemoryShare(share),
         Enclosed::Damage(damage) => NodeInput::Damage(damage),
         Enclosed::PeerReports(peers) => NodeInput::PeerReports(peers),
+        Enclosed::RateLimit(limit) => NodeInput::RateLimit(limit),
+        Enclosed::LeaderPriority(priority) => NodeInput::LeaderPriority(priority),
+        Enclosed::Candidacy(from, candidacy) => NodeInput::Candidacy { from, candidacy },
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

@@ -105,6 +105,7 @@ groups! {
     struct Version4 {
         outage_grace: Span,
         waits_for_slow_disks: bool,
+        prefers_near_successor: bool,
     }
 }
 

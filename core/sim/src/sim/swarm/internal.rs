@@ -13,11 +13,11 @@ pub use super::load::Workload;
 use super::ordeal::Ordeal;
 pub use super::ordeal::{Lasting, OrdealKind, Trouble};
 pub use super::scarcity::Scarcity;
-use super::{Failure, Gathered, load, mix_versions, refusals, scarcity, slow_disks};
+use super::{Failure, Gathered, load, mix_versions, priorities, refusals, scarcity, slow_disks};
 use crate::base::rng::Rng;
 use crate::config::Flaw;
 use crate::sim::world::machine::AMPLE_SHARE;
-use crate::sim::{Sim, SimSettings};
+use crate::sim::{HardPaths, Sim, SimSettings};
 
 /// The part of a run to simulate. The seed still draws its details.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +28,7 @@ pub enum Part {
     Scarcity(Scarcity),
     Refusals,
     SlowDisks,
+    Priorities,
 }
 
 /// Runs one part on a new cluster, with the code and the checks that the swarm uses for it.
@@ -39,8 +40,9 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
         Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
         Part::Life(episode) => simulate_episode(seed, episode, flaw).failure,
         Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
-        Part::Refusals => refusals::run(seed, flaw, unused.0),
+        Part::Refusals => refusals::run(seed, flaw, unused),
         Part::SlowDisks => slow_disks::run(seed, flaw, unused.0),
+        Part::Priorities => priorities::run(seed, unused, &mut HardPaths::default()),
     }
 }
 

@@ -208,6 +208,7 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
     }
     if !options.has_later_settings {
         (config.node.outage_grace, config.node.waits_for_slow_disks) = (Span(0), false);
+        config.node.prefers_near_successor = false;
     }
     let budget = if is_server {
         draw_budgets(&mut config, &mut Rng::stream(seed, 12), options.profile)
@@ -289,6 +290,7 @@ fn draw_options(node: &mut NodeConfig, rng: &mut Rng) {
     node.lean = rng.chance(200);
     node.outage_grace = Span::from_ms([0, 2_000, 10_000][rng.between(0, 2) as usize]);
     node.waits_for_slow_disks = rng.chance(700);
+    node.prefers_near_successor = node.waits_for_slow_disks;
     // Simulated disks and links are slower than those of servers.
     if rng.chance(400) {
         node.batch_wait = Span::from_ms(20);

@@ -11,7 +11,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use otterkeeper_node::internal::{Verdict as JobVerdict, is_receipt};
+use otterkeeper_node::internal::{InputKinds, Verdict as JobVerdict, is_receipt};
 
 use self::audit::Audit;
 use super::phase::Phase;
@@ -20,6 +20,7 @@ use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::config::Flaw;
+use crate::node::NodeInput;
 use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
 use crate::request::{CreateMode, Error, Op, Request};
@@ -49,7 +50,11 @@ struct Run {
 }
 
 /// Runs a new cluster, and adds its limits to `plan`.
-pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Failure> {
+pub(super) fn run(
+    seed: u64,
+    flaw: Option<Flaw>,
+    (plan, sent): (&mut String, &mut InputKinds),
+) -> Option<Failure> {
     let mut rng = Rng::stream(seed, 99);
     let mut settings = SimSettings::as_shipped(3);
     (settings.log, settings.planted) = (false, flaw);
@@ -69,6 +74,7 @@ pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Fa
     }
     let mut run = Run::new(Sim::launch(settings, seed), rng);
     let (Ok(()) | Err(Over)) = run.play(quota, fills_tree);
+    sent.add(run.sim.sent);
     first_violation(&run.sim)
 }
 
@@ -88,7 +94,8 @@ impl Run {
         if let Some(path) = quota {
             self.set_quota(path)?;
         }
-        for _ in 0..ROUNDS {
+        for round in 0..ROUNDS {
+            self.reload_rate_limit(round);
             let is_full = fills_tree && self.rng.chance(500);
             self.fill_tree(is_full)?;
             self.round()?;
@@ -102,6 +109,16 @@ impl Run {
         self.end_recipes()?;
         self.check_entries()?;
         self.check_errors(claims_fit && !fills_tree)
+    }
+
+    /// In the later rounds, an operator removes, raises or restores one member's rate limit.
+    fn reload_rate_limit(&mut self, round: u64) {
+        let configured = self.sim.settings().node.requests_per_second;
+        let factors = [0, 4, 1];
+        if let Some(factor) = round.checked_sub(3).and_then(|at| factors.get(at as usize)) {
+            let limit = NodeInput::RateLimit(factor * configured);
+            self.sim.notify(NodeId(1), limit);
+        }
     }
 
     fn open_clients(&mut self) -> Flow {
@@ -542,7 +559,8 @@ mod tests {
 
     #[test]
     fn a_party_that_enters_after_the_last_release_still_leaves() {
-        assert_eq!(run(2_347_458_019_000_766, None, &mut String::new()), None);
+        let unused = (&mut String::new(), &mut InputKinds::default());
+        assert_eq!(run(2_347_458_019_000_766, None, unused), None);
     }
 
     #[test]

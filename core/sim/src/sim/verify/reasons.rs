@@ -26,6 +26,8 @@ const ADMIN_BYTES: u64 = 1_024;
 #[derive(Clone, Default)]
 pub(crate) struct Reasons {
     share: Option<u64>,
+    /// The rate limit, if it has changed since the start.
+    rate: Option<u32>,
     /// Whether the last report left the disk with little more than its reserve.
     is_disk_tight: bool,
     peers: Vec<PeerReport>,
@@ -56,6 +58,7 @@ impl Reasons {
     pub(crate) fn receive(&mut self, now: Time, view: View<'_>, input: &NodeInput) {
         match input {
             NodeInput::MemoryShare(share) => self.share = *share,
+            NodeInput::RateLimit(rate) => self.rate = Some(*rate),
             NodeInput::PeerReports(peers) => self.peers.clone_from(peers),
             NodeInput::DiskSpace(space) => {
                 let needed = space.reserve / 4 * 5 + view.machine().tree().data_bytes();
@@ -178,7 +181,7 @@ impl Reasons {
     /// Counts a request for each identity of its connection. Returns whether any of them may have
     /// reached the rate limit.
     fn count_request(&mut self, now: Time, view: View<'_>, conn: ConnId, ids: &[Identity]) -> bool {
-        let rate = u64::from(view.settings().requests_per_second);
+        let rate = u64::from(self.rate.unwrap_or(view.settings().requests_per_second));
         let Some(gap) = BURST.0.checked_div(rate) else {
             return false;
         };

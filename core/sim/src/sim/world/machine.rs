@@ -6,7 +6,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use litemap::LiteMap;
-use otterkeeper_node::internal::{has_every_write, rejected_snapshot, snapshot_health, verdicts};
+use otterkeeper_node::internal::{
+    candidacy, has_every_write, rejected_snapshot, snapshot_health, verdicts,
+};
 
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
@@ -32,6 +34,10 @@ const DISK_RESERVE: u64 = 256 << 20;
 pub(crate) struct Machine {
     /// The free space if the disk is nearly full.
     pub(crate) scarce_space: Option<u64>,
+    /// The setting `leader-priority`.
+    pub(crate) priority: u32,
+    /// Whether the process has been asked to stop.
+    pub(crate) is_stopping: bool,
     /// While a file is damaged, how many snapshots the process had saved when that was found.
     damaged_since: Option<u64>,
     /// What the process has last heard from each peer.
@@ -64,10 +70,11 @@ impl Reports {
 }
 
 impl Machine {
-    /// Only the disk outlives a process.
+    /// Only the disk and the settings outlive a process.
     pub(crate) fn restart(&mut self) {
         *self = Self {
             scarce_space: self.scarce_space,
+            priority: self.priority,
             ..Self::default()
         };
     }
@@ -162,6 +169,22 @@ impl Sim {
             inputs.push(NodeInput::Damage(damage));
         }
         self.input(id, inputs);
+        self.send_candidacy(id);
+    }
+
+    pub(crate) fn set_priority(&mut self, id: NodeId, priority: u32) {
+        self.members[place_of(id)].machine.priority = priority;
+        self.notify(id, NodeInput::LeaderPriority(priority));
+    }
+
+    fn send_candidacy(&mut self, from: NodeId) {
+        let is_stopping = self.members[place_of(from)].machine.is_stopping;
+        if let Some(view) = self.node(from)
+            && let Some((leader, candidacy)) = candidacy(view, is_stopping)
+            && self.hear(from, leader).is_some()
+        {
+            self.notify(leader, NodeInput::Candidacy { from, candidacy });
+        }
     }
 
     /// What a member's process has last heard from each peer.

@@ -214,6 +214,9 @@ impl Sim {
                 member.calls = 0;
                 member.observed = observed;
                 member.leases = Leases::default();
+                if member.machine.priority > 0 {
+                    notices.push(NodeInput::LeaderPriority(member.machine.priority));
+                }
                 member.notices = notices;
                 member.machine.restart();
                 if self.config.record {
