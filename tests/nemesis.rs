@@ -6,7 +6,7 @@ mod clients;
 mod faults;
 mod history;
 mod judge;
-mod links;
+pub(crate) mod links;
 mod locks;
 mod machines;
 mod power;

@@ -43,7 +43,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot reach all other voters."
-          action: Check for members that are down, and check the network between the members.
+          action: Run `otterkeeper doctor`, which names the member or the link.
+      - alert: OtterkeeperNoFailureTolerance
+        expr: otterkeeper_failure_tolerance == 0 and otterkeeper_voters >= 3
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Losing one more voter could stop {{ $labels.job }}.
+          action: Run `otterkeeper doctor`, and stop no member until `otterkeeper cluster may-stop` allows it.
+      - alert: OtterkeeperDegraded
+        expr: otterkeeper_degraded == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is slowed down by {{ $labels.kind }}."
+          action: Run `otterkeeper doctor` for the measurements and a remedy.
       - alert: OtterkeeperMemberBehind
         expr: >
           max by (cluster, namespace, job) (otterkeeper_commit_index)
@@ -58,7 +72,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has lost its leader several times."
-          action: Check for slow disks and networks. On high-latency links, raise election-min-ms.
+          action: Run `otterkeeper doctor` for the reasons. On high-latency links, raise election-min-ms.
       - alert: OtterkeeperDiskNearlyFull
         expr: otterkeeper_disk_nearly_full == 1
         labels: { severity: warning }

@@ -9,22 +9,22 @@ use std::sync::Arc;
 use otterkeeper_rig::relay::{Cut, Direction, Relay};
 
 /// The links between all members.
-pub(super) struct Links {
-    pub(super) relays: Vec<Relay>,
+pub(crate) struct Links {
+    pub(crate) relays: Vec<Relay>,
     /// By sender, and then by receiver.
     directions: Vec<Vec<Arc<Direction>>>,
 }
 
 impl Links {
     /// Opens a relay before each of these addresses.
-    pub(super) fn open(members: &[String]) -> Self {
+    pub(crate) fn open(members: &[String]) -> Self {
         let row = |_| members.iter().map(|_| Arc::default()).collect();
         let directions: Vec<Vec<Arc<Direction>>> = members.iter().map(row).collect();
         let open = |(to, target): (usize, &String)| {
             let directions = directions.clone();
             let relay = Relay::routed("127.0.0.1:0", target, move |near| {
                 // A member that has ended since is nowhere.
-                let from = sender(near)?;
+                let from = sender(near)?.unwrap_or(to);
                 Some([&directions[from][to], &directions[to][from]].map(Arc::clone))
             });
             relay.expect("loopback has free ports")
@@ -45,6 +45,11 @@ impl Links {
             .collect()
     }
 
+    /// Both directions of the link between two members.
+    pub(crate) fn between(&self, one: usize, other: usize) -> [&Arc<Direction>; 2] {
+        [&self.directions[one][other], &self.directions[other][one]]
+    }
+
     pub(super) fn isolate(&self, member: usize) -> Vec<Cut> {
         self.cut(|from, to| from == member || to == member)
     }
@@ -58,8 +63,8 @@ impl Links {
 }
 
 /// The member at the other end of a connection. TLS hides what the members say of themselves, so the system is asked which
-/// process has that port.
-fn sender(near: &TcpStream) -> Option<usize> {
+/// process has that port. The inner `None` is a process that is no member, such as the command line.
+fn sender(near: &TcpStream) -> Option<Option<usize>> {
     let port = format!(":{:04X}", near.peer_addr().ok()?.port());
     let connections = fs::read_to_string("/proc/net/tcp").ok()?;
     let socket = connections.lines().find_map(|line| {
@@ -78,7 +83,10 @@ fn sender(near: &TcpStream) -> Option<usize> {
     let mut processes = fs::read_dir("/proc").ok()?.flatten();
     let process = processes.find(|process| has_socket(&process.path()))?;
     let arguments = fs::read_to_string(process.path().join("cmdline")).ok()?;
-    let (_, id) = arguments.split_once("--id=")?;
+    let Some((_, id)) = arguments.split_once("--id=") else {
+        // A process that is exiting has no arguments.
+        return (!arguments.is_empty()).then_some(None);
+    };
     let id: usize = id.split('\0').next()?.parse().ok()?;
-    Some(id - 1)
+    Some(Some(id - 1))
 }

@@ -328,6 +328,7 @@ fn members_serve_together_with_0_1_4() {
 /// CI builds only this release.
 mod last_release {
     use super::*;
+    use crate::server::degraded::{self, wait_for_finding};
 
     const VERSION: &str = "0.1.5";
 
@@ -341,5 +342,38 @@ mod last_release {
     #[ignore = "needs the server of the last release: cargo xtask test --full"]
     fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
         found_together_with(VERSION, 5);
+    }
+
+    #[test]
+    #[ignore = "needs the server of the last release: cargo xtask test --full"]
+    fn its_members_ignore_priorities_and_are_diagnosed() {
+        let mut cluster = Cluster::prepare(3, &[]);
+        cluster.set_binary(&release(VERSION));
+        cluster.run_all();
+        cluster.wait_all();
+        cluster.set_flags(vec!["--leader-priority=9".into()]);
+        replace(&mut cluster, 2, binary());
+        cluster.wait_all();
+        let leader = cluster.wait_for_leader();
+        for number in [leader, 2] {
+            wait_for_finding(
+                &cluster.member(number).http,
+                &["ok", "tolerate losing 1 more"],
+            );
+        }
+        let (is_done, top) = degraded::run(&cluster.member(2).http, "cluster top");
+        assert!(
+            is_done == Some(0) && top.contains("member 1 is left out"),
+            "{top}"
+        );
+        let other = (2 - leader).to_string();
+        assert_eq!(
+            operate(&cluster, &["cluster", "transfer", &other]),
+            (true, "transferred\n".into())
+        );
+        assert!(
+            !cluster.log(2).contains("is unreachable"),
+            "its candidacy closes no link"
+        );
     }
 }

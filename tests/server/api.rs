@@ -254,6 +254,22 @@ fn reports_match_the_description_in_every_state() {
     assert_eq!(get("sessions?plain")["sessions"][0]["member"], 1);
     assert_eq!(get("status")["warnings"][0]["kind"], "allow_plain");
     assert_eq!(get("figures?member=2")["id"], 2);
+    assert_eq!(get("top?by=bytes")["members"][0]["id"], 1);
+    check(server, "GET /api/v1/top?limit=101", &[], b"", 400);
+    check(
+        server,
+        "POST /api/v1/members/2/disconnect?count=1001",
+        &[],
+        b"",
+        400,
+    );
+    check(
+        server,
+        "POST /api/v1/members/9/disconnect?count=1",
+        &[],
+        b"",
+        404,
+    );
     assert_eq!(get("leader")["leads"], true);
     for number in 0..3 {
         let server = &cluster.member(number).http;
@@ -272,4 +288,12 @@ fn reports_match_the_description_in_every_state() {
     cluster.kill(2);
     third_is("unreachable");
     assert_eq!(get("sessions")["missing"][0], 3);
+    assert_eq!(get("top")["missing"][0], 3);
+    check(
+        server,
+        "POST /api/v1/members/2/disconnect?count=1",
+        &[],
+        b"",
+        409,
+    );
 }

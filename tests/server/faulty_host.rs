@@ -7,6 +7,7 @@ mod stalls;
 
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
 
+use super::degraded::wait_for_finding;
 use super::promises::readiness;
 
 fn use_faulty_disks(cluster: &mut Cluster) {
@@ -74,4 +75,25 @@ fn a_member_with_a_wrong_clock_is_not_made_leader() {
     let leader = leader.expect("it was awaited");
     cluster.stop(leader);
     assert_eq!(cluster.wait_for_leader(), 3 - leader);
+}
+
+#[test]
+#[ignore = "needs the faulty disk: cargo xtask test --full"]
+fn doctor_names_a_slow_disk() {
+    let mut cluster = Cluster::prepare(3, &[]);
+    use_faulty_disks(&mut cluster);
+    (0..3).for_each(|number| set_disk(&cluster, number, "healthy"));
+    cluster.run_all();
+    cluster.wait_all();
+    set_disk(&cluster, 2, "slow 400");
+    let write = || {
+        wait_for_success(&["set", "/", "new", "--server", &cluster.member(0).http]);
+        cluster.log(2)
+    };
+    let trouble = "the disk of member 3 took ";
+    wait_until("it notices", write, |log| log.contains(trouble));
+    wait_for_finding(
+        &cluster.servers(),
+        &["warning", trouble, "per sync", "faster disk"],
+    );
 }

@@ -214,6 +214,7 @@ fn a_cluster_that_loses_members_alerts() {
     set_disk(follower, "slow 1000");
     let writes = load(&cluster.member(leader).zk, &["-c=4", "-w=64", "--reads=0"]);
     prometheus.wait_for("OtterkeeperSlowDisk");
+    prometheus.wait_for("OtterkeeperDegraded");
     prometheus.wait_for("OtterkeeperMemberBehind");
     drop(writes);
     set_disk(follower, "healthy");
@@ -233,6 +234,7 @@ fn a_cluster_that_loses_members_alerts() {
     let is_degraded = |firing: &BTreeSet<String>| {
         firing.contains("OtterkeeperMemberDown")
             && firing.contains("OtterkeeperMemberLost")
+            && firing.contains("OtterkeeperNoFailureTolerance")
             && !firing.contains("OtterkeeperNoLeader")
     };
     wait_until(

@@ -7,6 +7,7 @@ mod reply;
 mod session;
 
 use otterkeeper_api::clients::{Sessions, Watches};
+use otterkeeper_api::top::{LONGEST_TOP, Order, Top};
 use otterkeeper_sim::request::Request;
 use otterkeeper_web_model::live::{Ask, Listing, Live, Purpose, Reported, Side, Znodes};
 use otterkeeper_web_model::state::Ui;
@@ -121,6 +122,17 @@ pub(crate) fn show(handle: &ModelHandle, side: Side) {
         (live.side, live.planned, live.outcome) = (side, None, None);
         live.told.clear();
         live.filter.clear();
+        live.order = None;
+    });
+    look(handle);
+}
+
+/// Sorts the sessions by a rate, or by ID.
+pub(crate) fn sort(handle: &ModelHandle, order: Option<Order>) {
+    change(handle, |live| {
+        live.order = order;
+        live.told.clear();
+        live.filter.clear();
     });
     look(handle);
 }
@@ -153,18 +165,21 @@ fn figures(handle: &ModelHandle) {
 
 /// Has the server tell what comes after the end of a page.
 pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
-    let (side, filter) = {
+    let (side, filter, order) = {
         let model = handle.read();
         let Some(live) = &model.live else { return };
-        (live.side, live.filter.clone())
+        (live.side, live.filter.clone(), live.order)
     };
     let Some(route) = side.route() else { return };
-    let query = query(side, &filter, end);
-    let (path, end) = (format!("api/v1/{route}{query}"), end.to_owned());
+    let path = match order {
+        Some(order) => format!("api/v1/top?limit={LONGEST_TOP}&by={}", order.as_str()),
+        None => format!("api/v1/{route}{}", query(side, &filter, end)),
+    };
+    let end = end.to_owned();
     fetch(handle, ("GET", &path, ""), move |handle, answer| {
         change(handle, |live| {
             // The visitor may have gone on meanwhile.
-            if (live.side, &live.filter) != (side, &filter) {
+            if (live.side, &live.filter, live.order) != (side, &filter, order) {
                 return;
             }
             if end.is_empty() {
@@ -180,6 +195,7 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
             }
             live.told.push(match side {
                 Side::Watches => reply::read::<Watches>(answer).map(Listing::from),
+                _ if order.is_some() => reply::read::<Top>(answer).map(Listing::from),
                 _ => reply::read::<Sessions>(answer).map(Listing::from),
             });
         });

@@ -1,12 +1,19 @@
 //! `/api/v1/cluster`: all members, as one of them sees them.
 
+mod balance;
 mod may_stop;
+#[cfg(test)]
+mod samples;
+mod tolerance;
+mod troubles;
 mod unfit;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::troubles::{Trouble, readable};
 use crate::Decimal;
 use crate::names::{MemberRole, Reason, Role, State, Stream};
+use crate::top::Rates;
 
 /// All members and their reports. Anything that is not known is absent.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,7 +36,40 @@ pub struct Cluster {
     pub waits_for: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Settings>,
+    /// How many more voters can fail, whichever they are, before writes stop. It allows for broken
+    /// links and unfit voters. Absent without a leader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure_tolerance: Option<usize>,
     pub members: Vec<ClusterMember>,
+}
+
+impl Cluster {
+    /// A member's report, if it answers.
+    #[must_use]
+    pub fn report(&self, id: u64) -> Option<&Report> {
+        let member = self.members.iter().find(|member| member.id == id)?;
+        member.report.as_ref()
+    }
+
+    /// The members that answer, with their reports.
+    pub fn reports(&self) -> impl Iterator<Item = (u64, &Report)> {
+        let members = self.members.iter();
+        members.filter_map(|member| Some((member.id, member.report.as_ref()?)))
+    }
+
+    /// The leader of the highest term, with its report.
+    #[must_use]
+    pub fn leader(&self) -> Option<(u64, &Report)> {
+        self.reports()
+            .filter(|(_, report)| report.role == Some(Role::Leader))
+            .max_by_key(|(_, report)| report.term)
+    }
+
+    /// A link, as the member at its `from` end reports it.
+    #[must_use]
+    pub fn link(&self, from: u64, to: u64) -> Option<&Link> {
+        self.report(from)?.links.iter().find(|link| link.to == to)
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -153,6 +193,17 @@ pub struct Report {
     /// The last 32 changes of role, term or leader, oldest first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub changes: Option<Vec<RoleChange>>,
+    /// The time since the member loaded its data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub uptime_ms: Option<u64>,
+    /// The traffic of this member's clients in the last five to ten seconds.
+    #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub load: Option<Rates>,
+    /// What has slowed it down in the last five minutes.
+    #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub troubles: Vec<Trouble>,
 }
 
 /// A member's connection to another member.
@@ -166,6 +217,12 @@ pub struct Link {
     /// The round-trip time of the last ping, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
+    /// The shortest round trip of the last 30 pings, in microseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub min_round_trip_us: Option<u64>,
+    /// While the link is down: the time since the other member last answered, if it ever has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub silent_ms: Option<u64>,
     /// Bytes of messages since the server started.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sent_bytes: Option<u64>,

@@ -24,6 +24,7 @@ pub mod openapi;
 mod query;
 pub mod status;
 pub mod take_over;
+pub mod top;
 pub mod znodes;
 
 pub use self::decimal::Decimal;

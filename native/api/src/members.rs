@@ -111,6 +111,31 @@ pub struct ForceQuery {
     pub force: bool,
 }
 
+/// Which of a member's client connections to close. It picks the newest that await no reply.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct DisconnectQuery {
+    /// At most this many.
+    #[cfg_attr(feature = "openapi", schemars(range(max = MOST_DISCONNECTS)))]
+    pub count: usize,
+    /// Only those that have been open for at least this long.
+    pub min_age_ms: Option<u64>,
+    /// Only those that have been open for at most this long.
+    pub max_age_ms: Option<u64>,
+}
+
+/// The largest `count` of a [`DisconnectQuery`].
+pub const MOST_DISCONNECTS: usize = 1_000;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Disconnected {
+    /// How many connections were closed.
+    pub count: u64,
+}
+
 // Also the query of `POST /api/transfer`, where the field is called `to`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]

@@ -121,6 +121,15 @@ names! {
 }
 
 names! {
+    /// What slows a member down.
+    TroubleKind {
+        SlowSyncs = "slow_syncs",
+        Pauses = "pauses",
+        LinkDelays = "link_delays",
+    }
+}
+
+names! {
     /// Why a running member is unfit.
     Unfit {
         CorruptMemory = "corrupt_memory",

@@ -8,9 +8,12 @@ use self::builder::{Document, Operation, Outcome};
 use crate::clients::{Sessions, SessionsQuery, Watches, WatchesQuery};
 use crate::cluster::Cluster;
 use crate::figures::{Figures, FiguresQuery};
-use crate::members::{ForceQuery, Member, Members, NewMember, NextLeader};
+use crate::members::{
+    DisconnectQuery, Disconnected, ForceQuery, Member, Members, NewMember, NextLeader,
+};
 use crate::status::Status;
 use crate::take_over::{TakeOver, TakeOverQuery};
+use crate::top::{Top, TopQuery};
 use crate::znodes::{Changed, ExportQuery, GetQuery, PutQuery, Znode};
 
 const BYTES: &str = "application/octet-stream";
@@ -113,6 +116,11 @@ fn monitoring(api: &mut Document) {
         .empty((204, "The session is no longer renewed."))
         .errors(ADMINISTRATION)
         .errors(&[INVALID, (404, "There is no such session."), NO_CHANGE]);
+    api.add("get /top", "The busiest clients and paths")
+        .query::<TopQuery>()
+        .json::<Top>((200, "Their rates in the last five to ten seconds."))
+        .errors(ADMINISTRATION)
+        .errors(&[INVALID]);
     api.add("get /watches", "All watches in the cluster")
         .query::<WatchesQuery>()
         .json::<Watches>((200, "The watches, ordered by path."))
@@ -148,6 +156,18 @@ fn members(api: &mut Document) {
         NO_MEMBER,
         (409, "It would not; the message says why."),
         UNAVAILABLE,
+    ]);
+    of_member(api.add(
+        "post /members/{id}/disconnect",
+        "Disconnect some of a member's clients",
+    ))
+    .details("They keep their sessions, and choose their next server themselves.")
+    .query::<DisconnectQuery>()
+    .json::<Disconnected>((200, "The outcome."))
+    .errors(ADMINISTRATION)
+    .errors(&[
+        NO_MEMBER,
+        (409, "The cluster is not healthy; the message says why."),
     ]);
     of_member(api.add("put /members/{id}", "Add a member"))
         .details(

@@ -68,6 +68,9 @@ pub struct Summary {
     pub id: Option<u64>,
     pub role: Role,
     pub leader: Option<u64>,
+    /// The `leader-priority` setting. Absent from versions that ignore priorities.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader_priority: Option<u32>,
     /// Whether a membership change is in progress.
     pub change_pending: bool,
     /// What is left of that change, from feature level 4 on.

@@ -4,9 +4,11 @@
 //! bytes, no sockets and no members.
 
 mod account;
+mod activity;
 pub(crate) mod backup;
 pub(crate) mod budget;
 mod builder;
+mod busiest;
 mod changes;
 mod config_znode;
 mod delivery;
@@ -370,7 +372,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             self.handle.0.pipelines.forget_latency();
             let (role, term, leader) = present;
             let changes = &self.handle.0.changes;
-            changes.borrow_mut().settle(role, term, leader);
+            let reason = changes.borrow_mut().settle(role, term, leader).reason();
             match leader {
                 None => {
                     self.leaderless.get_or_insert_with(Instant::now);
@@ -382,7 +384,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                 }
             }
             let leader = leader.map_or_else(|| "none".into(), |leader| leader.to_string());
-            tracing::info!(?role, %term, %leader, "the role, term or leader changed");
+            tracing::info!(?role, %term, %leader, reason, "the role, term or leader changed");
             service_manager::show(&format!("{role:?} in term {term}; leader: {leader}"));
         }
     }

@@ -9,6 +9,7 @@ mod load;
 pub mod mirror;
 mod ports;
 mod preview;
+mod reload;
 pub mod review;
 mod same_server;
 mod scrubber;
@@ -31,6 +32,7 @@ use tokio::time::timeout;
 
 use self::facts::Machine;
 use self::ports::{Ports, listed_settings};
+use self::reload::Source;
 use self::scrubber::Scrubber;
 use self::start::{Start, unusable};
 use self::stop::{StopSignals, leave};
@@ -45,11 +47,12 @@ use crate::migration::follower::Follower;
 use crate::os::open_files::{self, Purpose};
 use crate::os::{background, service_manager};
 use crate::peer::{Links, Peers};
+use crate::settings::reload::Values;
 use crate::settings::{Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
 use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
-use crate::telemetry::{audit, foreign_folder, logging};
+use crate::telemetry::{audit, foreign_folder, logging, pauses};
 
 /// How long a graceful stop waits for the identity to be stored.
 const FLUSH_LIMIT: Duration = Duration::from_secs(1);
@@ -57,6 +60,7 @@ const FLUSH_LIMIT: Duration = Duration::from_secs(1);
 /// A member with valid settings that has not started yet.
 pub struct Launch {
     server: Setup,
+    source: Source,
     /// What works differently from `zoo.cfg`.
     notes: Vec<String>,
     unused_keys: Vec<String>,
@@ -71,7 +75,11 @@ impl Launch {
         cfg: ZooCfg,
         follower: Option<Follower>,
     ) -> anyhow::Result<Self> {
-        let mut server = settings.into_setup()?;
+        let mut server = settings.clone().into_setup()?;
+        let source = Source {
+            at_start: Values::of(&settings),
+            read: Arc::new(move || Ok(settings.clone())),
+        };
         server.security.logins.load()?;
         server.predecessor = server.predecessor.over(cfg.predecessor);
         if server.predecessor.clients.is_none() && server.predecessor.data_dir.is_some() {
@@ -83,10 +91,22 @@ impl Launch {
         }
         Ok(Self {
             server,
+            source,
             notes: cfg.notes,
             unused_keys: cfg.unused_keys,
             follower,
         })
+    }
+
+    /// Sets how SIGHUP reads the settings again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reloading(
+        mut self,
+        read: impl Fn() -> anyhow::Result<Settings> + Send + Sync + 'static,
+    ) -> Self {
+        self.source.read = Arc::new(read);
+        self
     }
 
     /// Runs the member until it is stopped. The log starts with `warnings`, and also receives the error of a failed run.
@@ -103,7 +123,7 @@ impl Launch {
         }
         // One thread owns the node and every connection, so that they need no locks.
         let runtime = tokio::runtime::LocalRuntime::new()?;
-        match runtime.block_on(serve(server, self.follower, peer_proxy)) {
+        match runtime.block_on(serve(server, self.source, self.follower, peer_proxy)) {
             Ok(()) => Ok(ExitCode::SUCCESS),
             Err(error) => {
                 tracing::error!("{error:#}");
@@ -115,9 +135,12 @@ impl Launch {
 
 async fn serve(
     server: Setup,
+    source: Source,
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
+    // Loading can take long, and a SIGHUP meanwhile must not end the process.
+    let reloadable = reload::listen(source, &server)?;
     let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
     let mut start = Start::check(&server, &intent)?;
     if let Some(survey) = start.survey(&server)? {
@@ -125,6 +148,7 @@ async fn serve(
     }
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
+    pauses::start()?;
     start_audit_log(&server)?;
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
@@ -172,6 +196,7 @@ async fn serve(
         let (driver, hub) = started.await.with_context(unusable)?;
         patience.set(true);
         hub.set_limits(server.limits, peers.budget().enforced_share());
+        reload::follow(reloadable, &hub);
         membership::watch_over(&peers, &hub);
         peers.life().attach(hub.clone());
         // The node must promise nothing that a restart would forget.
@@ -313,6 +338,7 @@ async fn drive(
     let stopped = async {
         stop.next().await;
         service_manager::stopping();
+        peers.send_candidacy(&hub, true);
         let leave = async {
             leave(&hub).await;
             // A store that is cut short is as safe as a crash.

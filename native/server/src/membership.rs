@@ -6,6 +6,7 @@ mod distance;
 mod growth;
 mod health;
 mod relocation;
+mod symptoms;
 
 use otterkeeper_node::lifecycle;
 use otterkeeper_node::members::Configuration;
@@ -20,6 +21,7 @@ use crate::peer::Peers;
 pub(crate) fn watch_over(peers: &Peers, hub: &NodeHandle) {
     spawn_local(relocation::keep_addresses(peers.clone(), hub.clone()));
     spawn_local(health::exchange_reports(peers.clone(), hub.clone()));
+    spawn_local(symptoms::keep_sampling(peers.clone(), hub.clone()));
     if peers
         .life()
         .look(|life, _| life.settings().auto_join.is_none())

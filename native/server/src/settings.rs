@@ -8,6 +8,7 @@ mod http_port;
 pub(crate) mod losses;
 mod predecessor;
 mod properties;
+pub(crate) mod reload;
 mod saved;
 mod service;
 mod setting;

@@ -177,6 +177,27 @@ export function live({ browser }) {
       await Promise.all([page, other].map((one) => one.context().close()));
     });
 
+    test("sessions can be sorted by their requests and by their bytes", async () => {
+      const page = await visit(1);
+      await page.getByTestId("live-sessions").click();
+      await put("/large", "x".repeat(500_000));
+      const first = page.getByTestId("live-rows").locator("tbody tr").first().locator("td");
+      // The page does not refresh the list, and only the last seconds count.
+      const busiest = async (order) => {
+        await Promise.all([1, 2, 3, 4].map(async () => (await servers.ask(2, "znodes/large")).text()));
+        await page.getByTestId(order).click();
+        await page.locator(`[data-testid="${order}"][aria-pressed="true"]`).waitFor();
+        await first.first().waitFor();
+        return first.allInnerTexts();
+      };
+      const isReader = ([session, address, , kilobytes, node]) => session === "–" && address === "127.0.0.1" && Number(kilobytes) > 100 && node === "2";
+      await until(() => busiest("live-by-bytes"), isReader, "the reader over HTTP");
+      await until(() => busiest("live-by-requests"), isReader, "the reader over HTTP");
+      await page.getByTestId("live-by-id").click();
+      await page.getByTestId("live-filter").waitFor();
+      await page.context().close();
+    });
+
     test("a chart has all members, and the pointer and the keys choose a moment", async () => {
       const page = await visit(1);
       await page.getByTestId("live-figures").click();

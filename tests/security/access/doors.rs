@@ -71,6 +71,7 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("POST /api/v1/members/{id}/promote", Administration),
     ("POST /api/v1/members/{id}/replace", Administration),
     ("POST /api/v1/members/{id}/cancel", Administration),
+    ("POST /api/v1/members/{id}/disconnect", Administration),
     ("DELETE /api/v1/sessions/{id}", Administration),
     ("POST /api/members/{id}", Administration),
     ("DELETE /api/members/{id}", Administration),
@@ -82,6 +83,7 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("POST /api/v1/take-over", Administration),
     ("DELETE /api/v1/take-over", Administration),
     ("GET /api/v1/flight", Administration),
+    ("GET /api/v1/top", Everything),
     ("GET /api/v1/flight?data", Everything),
     ("POST /api/v1/backup", Everything),
 ];

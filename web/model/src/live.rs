@@ -10,9 +10,11 @@ mod znodes;
 
 use core::cell::Cell;
 
+use otterkeeper_api::top::Order;
+
 pub use self::figures::{Chart, Figure, Figures};
 pub use self::json::{ApiError, Reply};
-pub use self::listing::Listing;
+pub use self::listing::{Listing, UNKNOWN};
 pub use self::operation::Operation;
 pub use self::report::{Change, Member, Report, Reported, Settings, Waits};
 pub use self::znodes::Znodes;
@@ -96,6 +98,8 @@ pub struct Live {
     pub figures: Figures,
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub filter: String,
+    /// The rate by which sessions are sorted; `None` sorts them by ID.
+    pub order: Option<Order>,
     pub znodes: Znodes,
     pub is_unlocked: bool,
     /// The token of the servers' administrators, if they have one.
@@ -118,6 +122,7 @@ impl Default for Live {
             told: Vec::new(),
             figures: Figures::default(),
             filter: String::new(),
+            order: None,
             znodes: Znodes::default(),
             is_unlocked: false,
             token: String::new(),

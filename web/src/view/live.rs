@@ -47,7 +47,7 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
                 <div class="left"><section class="panel story" data-testid="live-story"><h2>{ words.get("live-story") }</h2>{ story(&model, live) }</section></div>
                 <div class="centre">
                     <div class="stage-frame" id="stage-frame"><div class="over">{ state(&model, live) }</div><RaftStage ..props.clone() /></div>
-                    <div class="tools">{ for (!live.is_lost && !live.cluster.members.is_empty()).then(|| majority(words, model.cluster(), &live.cluster.voters())) }</div>
+                    <div class="tools">{ for (!live.is_lost && !live.cluster.members.is_empty()).then(|| majority(words, model.cluster(), &live.cluster.voters(), Some(live.cluster.failure_tolerance))) }</div>
                 </div>
                 <section class="logs" aria-label={words.get("live-table")}>{ members::table(props, &model, live) }</section>
                 { side_tabs(props, &model, live) }

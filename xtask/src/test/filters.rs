@@ -31,7 +31,7 @@ pub(super) const DEBIAN: &str = "test(/^zookeeper::debian::/)";
 pub(super) const MORE_PROCESSES: &str = "test(/^(\
     released::data|\
     repo::documentation::(commands|runbooks)|\
-    server::(copies|snapshots)|\
+    server::(copies|degraded|placement|snapshots)|\
     storage::(memory|scrub|voters)|\
     zookeeper::(growing|migration|swap))::/)";
 

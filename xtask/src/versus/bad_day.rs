@@ -13,6 +13,7 @@
 //! also by their missing znodes, and elections by the leader's term or epoch.
 
 mod clients;
+mod diagnosis;
 mod faults;
 mod journal;
 mod outcome;
@@ -25,6 +26,7 @@ use core::time::Duration;
 use std::path::Path;
 use std::sync::Barrier;
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread::JoinHandle;
 use std::time::Instant;
 use std::{fs, panic, thread};
 
@@ -185,8 +187,14 @@ impl Runner<'_> {
             Ok(run)
         });
         let mut run = run.map_err(Failure::BeforeTrouble)?;
+        let is_diagnosed = trouble.lasts() && self.contestant.kind == Kind::Otterkeeper;
+        let doctor =
+            is_diagnosed.then(|| diagnosis::start(&self.contestant.program, &run.ensemble));
         let outcome = catching(|| {
             let (evidence, lag) = with_lag(|| trouble.cause(&mut run));
+            if let Some(Ok(report)) = doctor.map(JoinHandle::join) {
+                fs::write(saved.join("doctor.txt"), report?)?;
+            }
             run.finish(format!("{}; the machine lagged up to {lag:.0?}", evidence?))
         });
         outcome.map_err(Failure::DuringTrouble)

@@ -3,14 +3,9 @@
 
 use core::time::Duration;
 
-use super::{Cluster, ClusterMember, Report};
-use crate::names::MemberRole::{Demoted, Incoming, Outgoing, Voter};
-use crate::names::{Role, State, Stream, Unfit};
-
-/// A frozen member stays connected, and its last report is shown for a while.
-const OLDEST_REPORT_MS: u64 = 1_000;
-/// With more entries to fetch, a member would hold up writes.
-const LONGEST_LAG: u64 = 10_000;
+use super::Cluster;
+use super::tolerance::{Voters, fresh_report};
+use crate::names::Unfit;
 
 impl Cluster {
     /// How long a server reuses a survey. Wait this long to see what has just happened.
@@ -53,123 +48,35 @@ impl Cluster {
 
     fn can_do_without(&self, id: u64) -> Result<(), String> {
         let refuse = |why: &str| Err(format!("member {id} must not stop now: {why}"));
-        let Some((leader, lead)) = self.leader() else {
+        let Some(voters) = Voters::of(self) else {
             return refuse("no leader answers");
         };
-        if self.members.iter().all(|it| it.id != id) {
+        if self.members.iter().all(|member| member.id != id) {
             return Err(format!("{id} is not a member"));
         }
-        let (mut fit, mut flaws) = (Vec::new(), Vec::new());
-        for member in self.members.iter().filter(|it| it.id != id) {
-            match flaw(member, leader, lead) {
-                None => fit.push(member),
-                Some(why) => flaws.push(format!("member {} {why}", member.id)),
-            }
+        if voters.can_elect_without(&[id]) {
+            return Ok(());
         }
-        // During a change of members, both the old and the new voters need a majority.
-        let is_majority = |group: &[&ClusterMember]| {
-            [&[Voter, Incoming][..], &[Voter, Outgoing, Demoted]]
-                .iter()
-                .all(|roles| {
-                    let all = self.members.iter().filter(|it| roles.contains(&it.role));
-                    2 * group.iter().filter(|it| roles.contains(&it.role)).count() > all.count()
-                })
-        };
-        let can_lead = |one: &&ClusterMember| {
-            let reached = fit.iter().copied().filter(|other| reaches(one, other.id));
-            matches!(one.role, Voter | Incoming) && is_majority(&Vec::from_iter(reached))
-        };
-        if fit.iter().any(can_lead) {
-            Ok(())
-        } else if is_majority(&fit) {
-            refuse("the other voters are not connected to each other")
-        } else if flaws.is_empty() {
+        let defects = voters.defects_beside(Some(id));
+        if defects.is_empty() {
             refuse("with fewer than three voters, writes pause while any of them is down")
         } else {
-            refuse(&flaws.join(", and "))
+            refuse(&defects.join(", and "))
         }
     }
-
-    fn leader(&self) -> Option<(u64, &Report)> {
-        let reports = self
-            .members
-            .iter()
-            .filter_map(|it| Some((it.id, it.report.as_ref()?)));
-        reports
-            .filter(|(_, it)| it.role == Some(Role::Leader))
-            .max_by_key(|(_, it)| it.term)
-    }
-}
-
-fn fresh_report(member: &ClusterMember) -> Option<&Report> {
-    let is_fresh = member.age_ms.is_some_and(|age| age <= OLDEST_REPORT_MS);
-    member.report.as_ref().filter(|_| is_fresh)
-}
-
-/// Why a majority cannot rely on this member.
-fn flaw(member: &ClusterMember, leader: u64, lead: &Report) -> Option<&'static str> {
-    let Some(report) = fresh_report(member) else {
-        return Some("is not responding");
-    };
-    let stream = lead
-        .links
-        .iter()
-        .find(|it| it.to == member.id)
-        .and_then(|it| it.stream);
-    let [needed, logged] = [lead.committed, report.last].map(|it| it.unwrap_or_default().0);
-    let has_outage = report.status.as_ref().is_some_and(|it| it.outage.is_some());
-    if report.leader != Some(leader) || report.term != lead.term {
-        Some("does not follow the leader")
-    } else if stream == Some(Stream::Snapshot) || needed.saturating_sub(logged) > LONGEST_LAG {
-        Some("is still catching up")
-    } else if member.state != State::Running || report.halted == Some(true) || has_outage {
-        Some("is not serving clients")
-    } else {
-        report.unfitness().iter().find_map(|why| match why {
-            Unfit::CorruptMemory => Some("has corrupt memory"),
-            Unfit::FullDisk => Some("has a nearly full disk"),
-            Unfit::DamagedFiles => Some("has a damaged file"),
-            Unfit::LostDirectory => Some("has lost its data directory"),
-            // It still votes, and leads if no other member can.
-            Unfit::WrongClock => None,
-            Unfit::Unknown => Some("is unfit for a reason that only a newer version knows"),
-        })
-    }
-}
-
-fn reaches(member: &ClusterMember, other: u64) -> bool {
-    let mut links = member.report.iter().flat_map(|it| &it.links);
-    member.id == other || links.any(|it| it.to == other && it.up != Some(false))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, from_value, json};
+    use serde_json::{Value, json};
 
-    use super::*;
-
-    /// Healthy members with these roles, led by the first, after a change.
-    fn cluster(roles: &str, change: impl FnOnce(&mut [Value])) -> Cluster {
-        let ids = 1..=roles.split(' ').count() as u64;
-        let links = Vec::from_iter(ids.clone().map(|to| json!({ "to": to, "up": true })));
-        let mut members = Vec::from_iter(ids.zip(roles.split(' ')).map(|(id, role)| {
-            let report = json!({
-                "leader": 1, "term": 2, "committed": "50000", "last": "50000", "links": links,
-            });
-            json!({ "id": id, "role": role, "state": "running", "age_ms": 0, "report": report })
-        }));
-        members[0]["report"]["role"] = "leader".into();
-        change(&mut members);
-        from_value(json!({ "members": members })).unwrap()
-    }
+    use crate::cluster::samples::{THREE, cluster, cut};
 
     fn allowed(roles: &str, change: impl FnOnce(&mut [Value])) -> Vec<u64> {
         let cluster = cluster(roles, change);
         let ids = cluster.members.iter().map(|it| it.id);
         ids.filter(|id| cluster.may_stop(*id).is_ok()).collect()
     }
-
-    const THREE: &str = "voter voter voter";
 
     #[test]
     fn the_others_must_be_a_majority_of_both_sets() {
@@ -240,10 +147,12 @@ mod tests {
 
     #[test]
     fn the_leader_stays_while_its_followers_cannot_reach_each_other() {
-        let cut = |all: &mut [Value]| {
-            all[1]["report"]["links"][2]["up"] = false.into();
-            all[2]["report"]["links"][1]["up"] = false.into();
-        };
-        assert_eq!(allowed(THREE, cut), [2, 3]);
+        assert_eq!(allowed(THREE, |all| cut(all, 2, 3)), [2, 3]);
+        let refusal = cluster(THREE, |all| cut(all, 2, 3)).may_stop(1);
+        assert!(
+            refusal
+                .unwrap_err()
+                .ends_with("members 2 and 3 cannot reach each other")
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! What people see of the whole cluster, gathered by the server that they ask. It asks each other member for its own part,
-//! over the connections that members have anyway. So one server that answers is enough, and no question goes round in a
-//! circle.
+//! over the connections that members have anyway. So one server that answers is enough. Only a report is ever
+//! relayed, and only once, so no question goes round in a circle.
 //!
 //! Viewers of the cluster share one [`survey`], which runs only while there are any.
 
@@ -8,6 +8,7 @@ mod clients;
 mod older;
 mod report;
 mod survey;
+mod top;
 pub(crate) mod warm_up;
 mod watch_place;
 
@@ -18,6 +19,7 @@ use std::time::SystemTime;
 
 use futures_util::future::join_all;
 use otterkeeper_api::figures as api;
+use otterkeeper_api::members::{DisconnectQuery, Disconnected};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::node::Admin;
 use serde::{Deserialize, Serialize};
@@ -26,14 +28,17 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use self::report::Summarize;
 use super::ms_since_1970;
+use crate::driver::NodeHandle;
 use crate::driver::samples::{EVERY, Figures};
 use crate::peer::{NotAsked, Peers};
+use crate::telemetry::incidents::{Incident, note};
 
 pub(crate) use self::clients::{SessionFilter, WatchFilter, sessions, watches};
 pub(crate) use self::report::{
     lifecycle, role_name, standing_name, state_without_node, stream_name,
 };
 pub(crate) use self::survey::{Survey, Viewer, Wish};
+pub(crate) use self::top::top;
 pub(crate) use self::watch_place::WatchPlace;
 
 /// Time in which a member answers a question that needs a search.
@@ -57,6 +62,12 @@ pub(crate) enum Question {
     Watches(WatchFilter),
     /// That the leader transfers its leadership, to this member or to any.
     Transfer(Option<u64>),
+    /// The report of a member that the asker has no link to.
+    ReportOf(u64),
+    /// This many of its busiest clients, and its busiest paths.
+    Top(usize),
+    /// That it disconnects some clients.
+    Disconnect(DisconnectQuery),
 }
 
 /// Answers the questions of members and takes samples, for as long as it is polled.
@@ -98,6 +109,14 @@ async fn answer(
             let done = node.admin(Admin::Transfer { to }).await;
             json!({ "refused": done.err() })
         }
+        Ok(Question::ReportOf(id)) => {
+            let report = ask(&peers, NodeId::of_server(id), &Question::Report).await;
+            report.unwrap_or_default()
+        }
+        Ok(Question::Top(limit)) => json!(peers.life().node().map(|node| top::own(&node, limit))),
+        Ok(Question::Disconnect(query)) => {
+            json!(peers.life().node().map(|node| shed_clients(&node, query)))
+        }
         // It is of a later version.
         Err(_) => Value::Null,
     }
@@ -127,6 +146,36 @@ pub(crate) async fn transfer(peers: &Peers, leader: NodeId, to: Option<u64>) -> 
         None => Ok(()),
         Some(why) => Err(why.to_owned()),
     }
+}
+
+/// Has a member disconnect some of its clients.
+///
+/// # Errors
+/// Why it is not known that it did.
+pub(crate) async fn disconnect(
+    peers: &Peers,
+    member: NodeId,
+    query: DisconnectQuery,
+) -> Result<Disconnected, String> {
+    let answer = ask(peers, member, &Question::Disconnect(query)).await;
+    let answer =
+        answer.and_then(|answer| serde_json::from_value(answer).map_err(|error| error.to_string()));
+    answer.map_err(|why| format!("{why}; moving clients needs version 0.1.6 or later"))
+}
+
+fn shed_clients(node: &NodeHandle, query: DisconnectQuery) -> Disconnected {
+    let [youngest, oldest] = [
+        query.min_age_ms.unwrap_or(0),
+        query.max_age_ms.unwrap_or(u64::MAX),
+    ]
+    .map(Duration::from_millis);
+    let count = node.shed_clients(query.count, youngest..=oldest) as u64;
+    for _ in 0..count {
+        note(Incident::Rebalanced, || {
+            "disconnecting clients, because an operator is rebalancing them".into()
+        });
+    }
+    Disconnected { count }
 }
 
 /// Asks a member, which may be this one.

@@ -88,7 +88,9 @@ pub(crate) async fn serve_behind(
         "/commands/{command}",
         get(commands::run).post(commands::run),
     );
-    let metrics = Router::new().route("/metrics", get(metrics));
+    let metrics = Router::new()
+        .route("/metrics", get(metrics))
+        .layer(Extension(stage.clone()));
     // Each route needs a row in `access_table.rs`, or the guard refuses it.
     let router = v1::router()
         .route("/healthz", get(async || "ok\n"))
@@ -158,9 +160,27 @@ pub(crate) async fn serve_behind(
     );
 }
 
-async fn metrics(State(site): State<SiteHandle>) -> Response {
+async fn metrics(
+    State(site): State<SiteHandle>,
+    Extension(stage): Extension<cluster::Stage>,
+) -> Response {
+    // Only the leader surveys the cluster, or each scrape would ask every pair of members.
+    let leads = site.get(|site| {
+        site.peers
+            .life()
+            .with_view(|view| view.leader() == Some(view.id()))
+    });
+    let tolerance = match leads.await {
+        Ok(Some(true)) => stage
+            .cluster()
+            .await
+            .ok()
+            .and_then(|cluster| cluster.failure_tolerance),
+        _ => None,
+    };
     let security = Arc::clone(&site.security);
-    let text = site.call(move |site, monitor| metrics::metrics_of(site, monitor, &security));
+    let text =
+        site.call(move |site, monitor| metrics::metrics_of(site, monitor, &security, tolerance));
     match text.await {
         Ok(text) => ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response(),
         Err(refusal) => refusal.into_response(),

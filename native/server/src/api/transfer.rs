@@ -91,6 +91,9 @@ impl Sender<'_> {
             return Err(Broken::Evicted(Incident::SlowReader, why));
         }
         window.took(before - unsent);
+        if let Some(conn) = self.conn.filter(|_| unsent < before) {
+            self.hub.count_bytes(conn, before - unsent);
+        }
         let output = Output {
             taken: before - unsent,
             ..window.output(unsent)

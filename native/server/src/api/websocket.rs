@@ -293,7 +293,9 @@ impl Client {
         }
         out.window.ask(held.length, reply_bytes);
         drop(out);
-        self.hub.request(self.id, held.id, held.request);
+        let bytes = held.length + reply_bytes.unwrap_or(0);
+        self.hub
+            .submit(self.id, held.id, held.request.into(), bytes);
     }
 
     fn pass_on(&mut self, decoded: Decoded) -> Result<(), End> {
@@ -371,7 +373,7 @@ impl Client {
         } else if let Some(seen) = seen {
             self.out.borrow_mut().window.ask(length, None);
             let request = NodeRequest::Resume { request, seen };
-            self.hub.submit(self.id, id, request);
+            self.hub.submit(self.id, id, request, length);
         } else {
             self.ask(Held {
                 id,

@@ -20,6 +20,28 @@ pub(crate) struct RoleChange {
     pub(crate) why: Option<RoleReason>,
 }
 
+impl RoleChange {
+    /// Why it happened, for the log.
+    pub(super) const fn reason(&self) -> &'static str {
+        match self.why {
+            Some(RoleReason::ElectionTimeout) => "no leader was heard within the election timeout",
+            Some(RoleReason::Asked) => "the leader asked this member to take over",
+            Some(RoleReason::PreVoteWon) => "a majority has no leader either",
+            Some(RoleReason::Won) => "a majority voted for this member",
+            Some(RoleReason::Lost) => "a majority refused to vote for this member",
+            Some(RoleReason::HigherTerm) => "another member has a higher term",
+            Some(RoleReason::LeaderFound) => "another member leads this term",
+            Some(RoleReason::Voted) => "this member supports another candidate",
+            Some(RoleReason::NoQuorum) => "a majority stopped answering this leader",
+            Some(RoleReason::DiskStalled) => "this leader's disk stalled",
+            Some(RoleReason::Removed) => "this member was removed",
+            Some(RoleReason::LeadershipTransferred) => "this leader handed over",
+            None if self.leader.is_some() => "the leader made contact",
+            None => "no leader is in contact",
+        }
+    }
+}
+
 /// The last changes, oldest first.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct RoleChanges {
@@ -44,13 +66,15 @@ impl RoleChanges {
         self.is_open = true;
     }
 
-    /// Takes what is true at the end of a step in which something changed.
-    pub(super) fn settle(&mut self, role: Role, term: Term, leader: Option<NodeId>) {
+    /// Takes what is true at the end of a step in which something changed, and returns that change.
+    pub(super) fn settle(&mut self, role: Role, term: Term, leader: Option<NodeId>) -> RoleChange {
         let is_open = core::mem::take(&mut self.is_open);
         match self.kept.back_mut() {
             Some(last) if is_open && (last.role, last.term) == (role, term) => last.leader = leader,
             _ => self.push(role, term, leader, None),
         }
+        // Either arm leaves a last change.
+        self.kept[self.kept.len() - 1].clone()
     }
 
     fn push(&mut self, role: Role, term: Term, leader: Option<NodeId>, why: Option<RoleReason>) {
@@ -105,7 +129,9 @@ mod tests {
     #[test]
     fn old_changes_give_way() {
         let mut changes = RoleChanges::default();
-        (0..100).for_each(|term| changes.settle(Role::Follower, Term(term), None));
+        for term in 0..100 {
+            changes.settle(Role::Follower, Term(term), None);
+        }
         let terms: Vec<u64> = changes.iter().map(|change| change.term.0).collect();
         assert_eq!(terms, (68..100).collect::<Vec<_>>());
     }

@@ -1,11 +1,13 @@
-//! A server that stops in order: its clients get the replies to all that it has taken from them, and go on elsewhere.
+//! Disconnects clients in order, when the server stops or has too many: they get the replies to all
+//! that it has taken from them, and continue elsewhere.
 
+use core::ops::RangeInclusive;
 use core::time::Duration;
 use std::time::Instant;
 
 use tokio::time::sleep;
 
-use super::handle::NodeHandle;
+use super::handle::{Client, NodeHandle};
 
 /// How many clients are sent away at a time, so that the other servers do not get all of them at once.
 const PORTION: usize = 256;
@@ -42,24 +44,35 @@ impl NodeHandle {
         let (clients, until) = (self.connections(), Instant::now() + LIMIT);
         self.0.is_leaving.set(true);
         while 0 < self.0.served.get() && Instant::now() < until {
-            self.send_some_away();
+            self.disconnect_idle(PORTION, |_| true);
             sleep(INTERVAL).await;
         }
         clients
     }
 
-    fn send_some_away(&self) {
+    /// Disconnects up to `count` sessions whose connections have one of these ages. Returns how many.
+    pub(crate) fn shed_clients(&self, count: usize, ages: RangeInclusive<Duration>) -> usize {
+        let now = Instant::now();
+        // An HTTP request's session has no place, and could not move.
+        let is_wanted =
+            |client: &Client| client.place.is_some() && ages.contains(&(now - client.opened));
+        self.disconnect_idle(count, is_wanted)
+    }
+
+    /// Disconnects up to `count` of the wanted clients that await no reply, the newest first.
+    fn disconnect_idle(&self, count: usize, is_wanted: impl Fn(&Client) -> bool) -> usize {
         let clients = self.0.clients.borrow();
         let stepped = self.0.queues.borrow().stepped;
-        let idle = clients
-            .iter()
-            .filter(|(_, client)| client.waits_for_nothing(stepped));
-        let idle: Vec<_> = idle.map(|(conn, _)| *conn).take(PORTION).collect();
+        let newest_first = clients.iter().rev();
+        let idle = newest_first
+            .filter(|(_, client)| client.waits_for_nothing(stepped) && is_wanted(client));
+        let idle = Vec::from_iter(idle.map(|(conn, _)| *conn).take(count));
         drop(clients);
-        for conn in idle {
-            if let Some(mut client) = self.take_out(conn) {
+        for conn in &idle {
+            if let Some(mut client) = self.take_out(*conn) {
                 client.sink.send_away();
             }
         }
+        idle.len()
     }
 }

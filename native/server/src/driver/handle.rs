@@ -1,7 +1,8 @@
 //! The handle of the node. Connections and links pass inputs to the next step through it, and have reads answered
 //! beside the step. It lives on the thread of the driver, so nothing is locked.
 
-use core::cell::{Cell, OnceCell, RefCell};
+use core::cell::{Cell, OnceCell, RefCell, RefMut};
+use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -23,6 +24,7 @@ use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 
+use super::activity::{Activity, Meter, read_bytes, visit_paths};
 use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
@@ -35,6 +37,7 @@ use crate::telemetry::audit::Audited;
 use crate::telemetry::durations::Operation;
 use crate::telemetry::flight_recorder::FlightRecorder;
 use crate::telemetry::step_delay::StepDelays;
+use crate::telemetry::troubles::TroubleLog;
 
 /// There are `NodeConfig::connections` client connections already.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,7 +91,7 @@ pub(super) struct Shared {
     entry_bytes: Cell<Option<(u64, u64, u64)>>,
     pub(super) disk: Arc<DiskStatus>,
     /// How many client connections there may be.
-    limit: usize,
+    limit: Cell<usize>,
     /// Each client that does not count towards `limit` holds a clone.
     uncounted: Rc<()>,
     peer_probe: OnceCell<Box<dyn PeerProbe>>,
@@ -109,6 +112,9 @@ pub(super) struct Shared {
     pub(super) is_leaving: Cell<bool>,
     pub(super) flight: FlightRecorder,
     pub(super) step_delays: StepDelays,
+    pub(super) activity: Rc<Activity>,
+    troubles: RefCell<TroubleLog>,
+    started: Instant,
 }
 
 /// Inputs for the next steps.
@@ -137,7 +143,9 @@ pub(super) struct Queues {
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
     /// Absent for the session of an HTTP request.
-    _place: Option<Place>,
+    pub(super) place: Option<Place>,
+    pub(super) opened: Instant,
+    pub(super) meter: Meter,
     _uncounted: Option<Rc<()>>,
     /// The account that its held events are charged to.
     pub(super) account: Option<AccountId>,
@@ -254,7 +262,7 @@ impl NodeHandle {
             counters: Cell::default(),
             entry_bytes: Cell::default(),
             disk,
-            limit,
+            limit: Cell::new(limit),
             uncounted: Rc::default(),
             peer_probe: OnceCell::new(),
             limits: Cell::default(),
@@ -270,6 +278,9 @@ impl NodeHandle {
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
             step_delays: StepDelays::default(),
+            activity: Rc::new(Activity::new(Instant::now())),
+            troubles: RefCell::default(),
+            started: Instant::now(),
         }))
     }
 
@@ -283,6 +294,15 @@ impl NodeHandle {
         self.0.step_delays.longest(self.now())
     }
 
+    /// The time since the node was loaded.
+    pub(crate) fn uptime(&self) -> Duration {
+        self.0.started.elapsed()
+    }
+
+    pub(crate) fn troubles(&self) -> RefMut<'_, TroubleLog> {
+        self.0.troubles.borrow_mut()
+    }
+
     /// What records the last minutes.
     pub(crate) fn flight(&self) -> &FlightRecorder {
         &self.0.flight
@@ -294,7 +314,7 @@ impl NodeHandle {
     /// If there are too many connections.
     pub fn open(&self, address: String, sink: Box<dyn ClientSink>) -> Result<ConnId, TooMany> {
         let uncounted = Rc::strong_count(&self.0.uncounted) - 1;
-        if self.connections().saturating_sub(uncounted) >= self.0.limit {
+        if self.connections().saturating_sub(uncounted) >= self.connection_limit() {
             return Err(TooMany);
         }
         let place = self.0.addresses.take_place(&address);
@@ -308,7 +328,16 @@ impl NodeHandle {
 
     /// The setting `connections`.
     pub(crate) fn connection_limit(&self) -> usize {
-        self.0.limit
+        self.0.limit.get()
+    }
+
+    /// Changes the limits on new connections. Those that are open stay.
+    pub(crate) fn limit_connections(&self, total: usize, per_address: u32) {
+        self.0.limit.set(total);
+        self.0.limits.set(ClientLimits {
+            connections_per_address: per_address,
+            ..self.limits()
+        });
     }
 
     fn add_client(
@@ -324,7 +353,9 @@ impl NodeHandle {
         let mut client = Client {
             sink,
             _uncounted: place.is_none().then(|| Rc::clone(&self.0.uncounted)),
-            _place: place,
+            place,
+            opened: Instant::now(),
+            meter: self.0.activity.meter(&address),
             account: None,
             turn: Turn::Outside,
             last_input: 0,
@@ -367,15 +398,21 @@ impl NodeHandle {
     /// answer at once, else after a later step. Requests of a connection that is gone are dropped, and all while the server
     /// stops.
     pub fn request(&self, conn: ConnId, tag: u64, request: Request) {
-        self.submit(conn, tag, request.into());
+        self.submit(conn, tag, request.into(), 0);
     }
 
-    /// Like [`Self::request`], for any request that a node takes.
-    pub(crate) fn submit(&self, conn: ConnId, tag: u64, request: NodeRequest) {
+    /// Like [`Self::request`], for any request that a node takes. `bytes` is about the size of the
+    /// request and its reply, if that is known.
+    pub(crate) fn submit(&self, conn: ConnId, tag: u64, request: NodeRequest, bytes: usize) {
         let mut clients = self.0.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
             return;
         };
+        client.meter.count(1, 0);
+        if let Some(weight) = self.0.activity.sample(bytes) {
+            let count = &mut |path: &str, bytes| self.0.activity.count_path(path, bytes, weight);
+            self.with_view(|view| visit_paths(&request, view.machine().tree(), count));
+        }
         let mut queues = self.0.queues.borrow_mut();
         let operation = Operation::of(&request);
         let may_be_now = operation == Operation::Read || operation == Operation::Other;
@@ -441,8 +478,17 @@ impl NodeHandle {
         }
         let since = self.begin_read();
         let node = self.0.node.borrow();
-        if !node.data_at(now, conn, path).is_some_and(answer) {
+        let Some(reply) = node.data_at(now, conn, path) else {
             return false;
+        };
+        let data = reply.result.as_ref().ok().and_then(|(data, _)| *data);
+        if !answer(reply) {
+            return false;
+        }
+        client.meter.count(1, 0);
+        let bytes = data.map_or(0, <[u8]>::len);
+        if let Some(weight) = self.0.activity.sample(bytes) {
+            self.0.activity.count_path(path, bytes, weight);
         }
         self.end_read(conn, client, &mut queues, since);
         true
@@ -471,8 +517,13 @@ impl NodeHandle {
         queues.touch(conn, client);
     }
 
-    /// Answers a read from the present state, for a client with these identities that has no session.
-    pub(crate) fn read(&self, read: Read, ids: Vec<Identity>) -> Reading {
+    /// Answers a read from the present state, for a client at this address that has no session.
+    pub(crate) fn read(&self, read: Read, address: &str, ids: Vec<Identity>) -> Reading {
+        let moved = self.with_view(|view| read_bytes(&read, view.machine().tree()));
+        self.0.activity.meter(address).count(1, moved);
+        if let Some(weight) = self.0.activity.sample(moved) {
+            self.0.activity.count_path(&read.path, moved, weight);
+        }
         let bytes = self.reply_bytes(&Request::Read(read.clone()));
         let (zxid, machine) = self.with_view(|view| (view.applied(), view.machine().clone()));
         let build = move || Reply {

@@ -73,7 +73,7 @@ pub trait ClientSink {
     fn hangup_because(&mut self, cause: CloseCause) {
         self.hangup(cause.into());
     }
-    /// Closes the connection as `hangup` does, because this server stops.
+    /// Closes the connection as `hangup` does, because this server stops or has too many clients.
     fn send_away(&mut self) {
         self.hangup(CloseReason::Leaderless);
     }

@@ -124,6 +124,13 @@ impl Logged {
             let to = handover.to;
             tracing::warn!("this leader's {trouble}: transferring leadership to member {to}");
         }
+        if let Some((_, to)) = now.priority_handover
+            && now.priority_handover != before.priority_handover
+        {
+            tracing::info!(
+                "transferring leadership to member {to}, whose leader-priority is higher"
+            );
+        }
         for clock in &now.wrong_clocks {
             let subject = format!("the clock of member {}", clock.member);
             let sentence = format!("{subject} is {}", describe(clock));

@@ -46,20 +46,14 @@ impl StopSignals {
 
 /// Hands over the leadership, sends the clients to the other members, and lets the disk reach what these clients saw.
 pub(super) async fn leave(hub: &NodeHandle) {
-    let leads_others = |view: otterkeeper_node::node::View<'_>| {
-        view.role() == Role::Leader && 1 < view.voters().len()
-    };
-    if hub.with_view(leads_others) {
-        let transfer = hub.admin(Admin::Transfer { to: None });
-        match timeout(TRANSFER_LIMIT, transfer).await {
-            Ok(Ok(())) => tracing::info!("transferred leadership"),
-            Ok(Err(why)) => tracing::warn!("leadership transfer failed: {why}"),
-            Err(_) => tracing::warn!("leadership transfer timed out"),
-        }
-    }
+    let has_led = hand_over(hub).await;
     let clients = hub.send_clients_away().await;
     if 0 < clients {
         tracing::info!("disconnected {clients} clients so that they reconnect to other members");
+    }
+    // The leader may have handed over just before it learnt that this member is stopping.
+    if !has_led {
+        hand_over(hub).await;
     }
     let applied = hub.with_view(|view| view.applied());
     let synced = async {
@@ -72,4 +66,18 @@ pub(super) async fn leave(hub: &NodeHandle) {
             "timed out waiting for the disk: the latest writes may be stored only on the other members"
         );
     }
+}
+
+/// Transfers the leadership if this member leads others, and returns whether it did lead them.
+async fn hand_over(node: &NodeHandle) -> bool {
+    let leads = node.with_view(|view| view.role() == Role::Leader && view.voters().len() > 1);
+    if leads {
+        let transfer = node.admin(Admin::Transfer { to: None });
+        match timeout(TRANSFER_LIMIT, transfer).await {
+            Ok(Ok(())) => tracing::info!("transferred leadership"),
+            Ok(Err(why)) => tracing::warn!("leadership transfer failed: {why}"),
+            Err(_) => tracing::warn!("leadership transfer timed out"),
+        }
+    }
+    leads
 }

@@ -32,29 +32,24 @@ pub(super) async fn exchange_reports(peers: Peers, hub: NodeHandle) {
         sleep(REPORT_EVERY).await;
         hub.hear(NodeInput::PeerReports(peers.reports()));
         hub.notify(NodeInput::ProbeLeader);
-        let (is_corrupt, rejected, leads) = hub.with_view(|view| {
+        let (is_corrupt, rejected) = hub.with_view(|view| {
             let is_corrupt = snapshot_health(view).mismatch.is_some();
-            let leads = view.leader() == Some(view.id());
-            (is_corrupt, rejected_snapshot(view), leads)
+            (is_corrupt, rejected_snapshot(view))
         });
+        peers.send_candidacy(&hub, hub.is_leaving());
         peers.send_suspicions(|id| Suspicion {
             is_corrupt,
             rejected: rejected.and_then(|(from, index)| (from == id).then_some(index.0)),
         });
-        log_absences(&peers, leads, &mut absent, &warnings);
+        log_absences(&peers, &mut absent, &warnings);
         if let Some(sentence) = hub.with_view(|view| distance_warning(&peers, view)) {
             warnings.warn_of("distance", &sentence);
         }
     }
 }
 
-/// The leader logs which members are lost, and when they are back.
-fn log_absences(
-    peers: &Peers,
-    leads: bool,
-    absent: &mut BTreeMap<NodeId, Absence>,
-    warnings: &Warnings,
-) {
+/// Every member logs which others it has lost, because only one link may be broken.
+fn log_absences(peers: &Peers, absent: &mut BTreeMap<NodeId, Absence>, warnings: &Warnings) {
     let members = peers.members();
     absent.retain(|id, _| members.member(*id).is_some());
     for link in peers.links() {
@@ -73,7 +68,7 @@ fn log_absences(
         }
         let absence = absent.entry(member.id).or_default();
         absence.reports = absence.reports.saturating_add(1);
-        if absence.reports >= LOST_AFTER && leads && !absence.is_logged {
+        if absence.reports >= LOST_AFTER && !absence.is_logged {
             let subject = format!("{name} is unreachable");
             let address = peers.address_of(member);
             let sentence = format!("{subject}: there is no connection to {address}");

@@ -2,8 +2,8 @@
 //! clients it has. They are texts on the connections that members have anyway, so only members ask. `cluster_report` knows what they
 //! mean.
 //!
-//! A member answers only for itself, so no question goes on to a third one. Members of earlier versions would close the
-//! connection; they are recognised by their handshake and never asked.
+//! Members of earlier versions would close the connection; they are recognised by their handshake
+//! and never asked.
 
 use core::cell::{Cell, RefCell};
 use core::pin::Pin;
@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::node::{Candidacy, NodeInput};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -35,6 +36,7 @@ pub(super) enum Words<V = Value> {
     Question { number: u64, asks: V },
     Answer { number: u64, says: V },
     Suspicion(Suspicion),
+    Candidacy(Candidacy),
 }
 
 impl Words {
@@ -66,8 +68,8 @@ pub(crate) struct Suspicion {
 
 impl Suspicion {
     pub(super) fn send(self, peers: &Peers, peer: &Peer) {
-        if self != Self::default() && peer.questions.are_answered.get() {
-            peers.say(peer, &Words::Suspicion(self));
+        if self != Self::default() {
+            peers.announce(peer, &Words::Suspicion(self));
         }
     }
 }
@@ -176,7 +178,19 @@ impl Peers {
                 }
             }
             Ok(Words::Suspicion(it)) => peer.suspicion.set(Some((it, Instant::now()))),
+            Ok(Words::Candidacy(candidacy)) => {
+                if let Some(node) = self.life().node() {
+                    node.hear(NodeInput::Candidacy { from, candidacy });
+                }
+            }
             Err(error) => tracing::debug!(peer = %from, "cannot parse a text message: {error}"),
+        }
+    }
+
+    /// Sends a text that needs no answer, unless the peer's version would close the connection.
+    pub(super) fn announce(&self, peer: &Peer, words: &Words) {
+        if peer.questions.are_answered.get() {
+            self.say(peer, words);
         }
     }
 

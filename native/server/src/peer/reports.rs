@@ -3,12 +3,13 @@
 use core::time::Duration;
 
 use otterkeeper_node::base::id::{Index, NodeId};
-use otterkeeper_node::internal::verdicts;
+use otterkeeper_node::internal::{candidacy, verdicts};
 use otterkeeper_node::node::PeerReport;
 
 use super::Peers;
-use super::question::Suspicion;
+use super::question::{Suspicion, Words};
 use super::wire::pulse::Pulse;
+use crate::driver::NodeHandle;
 use crate::driver::budget::Budget;
 
 /// A suspicion is over if its sender has not repeated it for this long.
@@ -19,6 +20,15 @@ impl Peers {
     pub(crate) fn send_suspicions(&self, suspicion_for: impl Fn(NodeId) -> Suspicion) {
         for (id, peer) in &*self.0.peers.borrow() {
             suspicion_for(*id).send(self, peer);
+        }
+    }
+
+    /// Tells the leader whether this member could take over, if it has a leader priority.
+    pub(crate) fn send_candidacy(&self, node: &NodeHandle, is_stopping: bool) {
+        if let Some((leader, candidacy)) = node.with_view(|view| candidacy(view, is_stopping))
+            && let Some(peer) = self.peer(leader)
+        {
+            self.announce(&peer, &Words::Candidacy(candidacy));
         }
     }
 

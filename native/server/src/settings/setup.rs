@@ -72,6 +72,7 @@ pub struct Setup {
     pub(crate) metrics_listen: Option<String>,
     /// Whether empty servers join, and replace lost disks, without an operator.
     pub(crate) auto_join: bool,
+    pub(crate) leader_priority: u32,
     /// How long a member must be silent before an empty server replaces it.
     pub(crate) replace_after: Duration,
     /// The only cluster that this server may belong to.
@@ -122,6 +123,7 @@ impl Setup {
             commands_listen: None,
             metrics_listen: None,
             auto_join: false,
+            leader_priority: 0,
             replace_after: Duration::ZERO,
             cluster_id: None,
             allows_incomplete: false,

@@ -38,6 +38,8 @@ pub(crate) enum Incident {
     StalledRequest,
     /// A connection was closed: it was the oldest of too many without a session or a request.
     TooManyUnidentified,
+    /// A connection was closed: an operator is moving clients to other members.
+    Rebalanced,
     /// A SASL login has failed.
     FailedLogin,
     /// A write was refused, because it is too long.
@@ -56,7 +58,7 @@ pub(crate) enum Incident {
 
 impl Incident {
     /// All kinds. Their order is that of the enum.
-    pub(crate) const ALL: [Self; 19] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::TooManyConnections,
         Self::TooManyFiles,
         Self::NoSession,
@@ -69,6 +71,7 @@ impl Incident {
         Self::WrongEnsemble,
         Self::StalledRequest,
         Self::TooManyUnidentified,
+        Self::Rebalanced,
         Self::FailedLogin,
         Self::LongWrite,
         Self::Throttled,
@@ -93,6 +96,7 @@ impl Incident {
             Self::WrongEnsemble => "wrong_ensemble",
             Self::StalledRequest => "request_not_finished",
             Self::TooManyUnidentified => "too_many_unidentified",
+            Self::Rebalanced => "rebalanced",
             Self::FailedLogin
             | Self::LongWrite
             | Self::Throttled
@@ -134,7 +138,7 @@ pub(crate) fn note(incident: Incident, sentence: impl FnOnce() -> String) {
         sentence += &format!(" ({unlogged} similar messages suppressed)");
     }
     match incident {
-        Incident::SessionExpired => tracing::info!("{sentence}"),
+        Incident::SessionExpired | Incident::Rebalanced => tracing::info!("{sentence}"),
         _ => tracing::warn!("{sentence}"),
     }
 }

@@ -16,6 +16,7 @@ use std::time::Instant;
 use tracing::Level;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
+use tracing_subscriber::{Registry, fmt, reload};
 
 /// The prefix of the names of all of Otterkeeper's crates, and so of their log targets.
 const OWN_TARGETS: &str = "otterkeeper";
@@ -26,21 +27,23 @@ const LAST_LINES_LIMIT: Duration = Duration::from_secs(1);
 
 /// The writer of this process.
 static WRITER: OnceLock<LineWriter> = OnceLock::new();
+static FILTER: OnceLock<reload::Handle<Targets, Registry>> = OnceLock::new();
 
 /// Starts the log of this process, panics included. The last lines are written when the returned value is dropped.
 pub(crate) fn start(level: Level, json: bool, colours: bool) -> io::Result<LastLines> {
     let writer = LineWriter::start(io::stderr())?;
     // There is one log in a process, so this is the first call.
     let writer = WRITER.get_or_init(|| writer);
-    let lines = tracing_subscriber::fmt()
+    let lines = fmt::layer()
         .with_writer(|| writer.clone())
-        .with_max_level(level)
         .with_target(false);
-    // Libraries log what passes through them, such as whole WebSocket frames with passwords and data.
-    let own = Targets::new().with_target(OWN_TARGETS, level);
-    match json {
-        true => lines.json().flatten_event(true).finish().with(own).init(),
-        false => lines.with_ansi(colours).finish().with(own).init(),
+    let (filter, handle) = reload::Layer::new(own_targets(level));
+    FILTER.get_or_init(|| handle);
+    let filtered = tracing_subscriber::registry().with(filter);
+    if json {
+        filtered.with(lines.json().flatten_event(true)).init();
+    } else {
+        filtered.with(lines.with_ansi(colours)).init();
     }
     // The standard library's hook would wait for standard error.
     std::panic::set_hook(Box::new(|panic| {
@@ -51,6 +54,19 @@ pub(crate) fn start(level: Level, json: bool, colours: bool) -> io::Result<LastL
         }
     }));
     Ok(LastLines(writer.clone()))
+}
+
+/// Changes the least serious level that is logged.
+pub(crate) fn set_level(level: Level) {
+    if let Some(filter) = FILTER.get() {
+        // This fails only if the log has ended.
+        let _ = filter.reload(own_targets(level));
+    }
+}
+
+/// Libraries log what passes through them, such as whole WebSocket frames with passwords and data.
+fn own_targets(level: Level) -> Targets {
+    Targets::new().with_target(OWN_TARGETS, level)
 }
 
 /// Lines that could not be written since the start of the process.

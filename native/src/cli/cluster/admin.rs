@@ -7,9 +7,11 @@ mod members;
 mod operator;
 mod outcome;
 mod pending;
+mod rebalance;
 mod sessions;
 pub(super) mod survey;
 mod take_over;
+pub(super) mod top;
 mod transfer;
 
 use std::io::{self, Write};
@@ -47,6 +49,10 @@ enum Command {
     },
     /// List the sessions of the whole cluster.
     Sessions(operator::Operator),
+    /// Show the busiest clients and paths of the last seconds.
+    Top(top::Args),
+    /// Even out the clients, by disconnecting each member's excess gradually.
+    Rebalance(rebalance::Args),
     /// Disconnect a session and stop renewing it. Its locks are released about 4/3 of its timeout
     /// later.
     EndSession(sessions::End),
@@ -86,6 +92,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             remote.run(async |session| config::run(config, session).await)
         }
         Command::Sessions(operator) => sessions::list(&operator),
+        Command::Top(args) => top::run(&args),
+        Command::Rebalance(args) => rebalance::run(&args),
         Command::EndSession(args) => sessions::end(&args),
         Command::MayStop(args) => may_stop::run(&args),
         Command::Transfer(args) => transfer::run(args),
@@ -150,7 +158,16 @@ fn table(answers: &Answers) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     table.set_header([
-        "ID", "SERVER", "ROLE", "TERM", "COMMIT", "APPLIED", "ZNODES", "SESSIONS", "LEVEL",
+        "ID",
+        "SERVER",
+        "ROLE",
+        "TERM",
+        "COMMIT",
+        "APPLIED",
+        "ZNODES",
+        "SESSIONS",
+        "LEVEL",
+        "CONNECTIONS",
     ]);
     for (server, answer) in answers {
         let status = match answer {
@@ -195,6 +212,7 @@ fn table(answers: &Answers) -> Table {
                 .feature_level
                 .map(|level| level.to_string())
                 .unwrap_or_default(),
+            summary.connections.to_string(),
         ]);
     }
     table
@@ -370,7 +388,7 @@ mod tests {
     #[test]
     fn the_table_shows_learners_and_the_feature_level() {
         let members = json!([{ "id": 1, "standing": "voter" }, { "id": 2, "standing": "learner" }]);
-        let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 3 });
+        let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 3, "connections": 7 });
         let table = table(&survey::answers_of(&[
             of(1),
             of(2),
@@ -382,8 +400,8 @@ mod tests {
             .lines()
             .map(|row| Vec::from_iter(row.split_whitespace()).join(" "));
         let expected = [
-            "1 h:1 follower 0 0 0 0 0 3",
-            "2 h:2 learner 0 0 0 0 0 3",
+            "1 h:1 follower 0 0 0 0 0 3 7",
+            "2 h:2 learner 0 0 0 0 0 3 7",
             "? h:3 no access",
             "? h:4 down",
         ];

@@ -1,12 +1,17 @@
 //! `doctor`: says what is wrong with a cluster or will be, and what to do.
 
+mod clients;
+mod elections;
+mod links;
 mod plain;
+mod voters;
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
 use indicatif::HumanBytes;
+use otterkeeper_api::cluster::{Cluster, Trouble, readable};
 use otterkeeper_api::legacy::{Member, Status};
 use otterkeeper_api::names::{Role, State};
 use otterkeeper_api::status::Warning;
@@ -20,9 +25,6 @@ use super::admin::survey::{
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
-
-/// How many log entries a follower may lag before it is reported.
-const USUAL_LAG: u64 = 1_000;
 
 /// Diagnose the cluster and suggest how to fix any problems.
 ///
@@ -49,8 +51,11 @@ type Finding = (Level, String);
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::LocalRuntime::new()?;
     let answers = runtime.block_on(survey(&args.servers));
-    let mut findings = examine(&answers);
-    findings.extend(runtime.block_on(plain::examine(&args.servers.access, &answers)));
+    let access = &args.servers.access;
+    let cluster = runtime.block_on(voters::settled_cluster(access, &answers));
+    let mut findings = examine(&answers, &cluster);
+    findings.extend(runtime.block_on(clients::examine(access, &answers, &cluster)));
+    findings.extend(runtime.block_on(plain::examine(access, &answers)));
     for (level, text) in &findings {
         let word = match level {
             Level::Good => "ok",
@@ -75,8 +80,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     )
 }
 
-/// Everything that can be said of these servers.
-fn examine(answers: &Answers) -> Vec<Finding> {
+/// Everything that can be said of these servers. `cluster` is empty if none of them reports on it.
+fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     if answers.values().all(Result::is_err) {
         let servers: Vec<&str> = answers.keys().map(String::as_str).collect();
         let text = refusals(answers).unwrap_or_else(|| {
@@ -114,10 +119,18 @@ fn examine(answers: &Answers) -> Vec<Finding> {
             .values()
             .any(|answer| matches!(answer, Err(NoStatus::Refused(_))))
         {
-            findings.extend(quorum(status, &running));
+            findings.extend(voters::quorum(status, &running, cluster));
         }
-        findings.extend(running.iter().filter_map(|other| lag(status, *other)));
+        findings.extend(
+            running
+                .iter()
+                .filter_map(|other| voters::lag(status, *other, cluster)),
+        );
     }
+    findings.extend(links::broken(answers, cluster));
+    findings.extend(cluster.troubles().into_iter().map(trouble));
+    findings.extend(links::far_leader(cluster));
+    findings.extend(elections::recent(cluster));
     for (server, status) in &running {
         if status.summary.state == State::Removed {
             let text = format!(
@@ -196,57 +209,18 @@ fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
     })
 }
 
-/// How many voters may fail.
-fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
-    let voters = &leader.voters;
-    let up = running
-        .iter()
-        .filter(|(_, status)| status.summary.leader.is_some())
-        .filter_map(|(_, status)| status.summary.id)
-        .filter(|id| voters.contains(id))
-        .count();
-    let spare = up.saturating_sub(voters.len() / 2 + 1);
-    let text = format!(
-        "{up} of {} voters are running, and the cluster can tolerate losing {spare} more",
-        voters.len()
-    );
-    let mut findings = vec![match (spare, voters.len()) {
-        (0, 1) => (
+/// A trouble that goes on needs a remedy. One that is over is only mentioned.
+fn trouble((member, trouble): (u64, &Trouble)) -> Finding {
+    let (text, age) = (trouble.describe(member), readable(trouble.age_ms));
+    if trouble.ongoing {
+        let remedy = trouble.remedy();
+        (
             Level::Warning,
-            "there is only one voter, which is a single point of failure: add two more members"
-                .into(),
-        ),
-        (0, all) if up == all => (Level::Warning, text),
-        (0, _) => (
-            Level::Warning,
-            format!("{text}: bring the others back soon"),
-        ),
-        _ => (Level::Good, text),
-    }];
-    if 1 < voters.len() && voters.len().is_multiple_of(2) {
-        findings.push((
-            Level::Warning,
-            format!(
-                "{} voters tolerate no more failures than {}: add or remove one",
-                voters.len(),
-                voters.len() - 1
-            ),
-        ));
+            format!("{text} (last seen {age} ago): {remedy}"),
+        )
+    } else {
+        (Level::Good, format!("{text}, which ended {age} ago"))
     }
-    findings
-}
-
-/// Whether a server is far behind the leader.
-fn lag(leader: &Status, (server, status): (&String, &Status)) -> Option<Finding> {
-    // A server that waits to be added has no log yet, and an old copy gets none.
-    status.summary.id.filter(|_| !is_in(status, "old-copy"))?;
-    let behind = leader.commit.0.saturating_sub(status.summary.applied.0);
-    (USUAL_LAG < behind).then(|| {
-        let text = format!(
-            "{server} is {behind} entries behind the leader: if the lag does not shrink, check its disk and network"
-        );
-        (Level::Warning, text)
-    })
 }
 
 /// Whether a server's disk is nearly full.
@@ -405,8 +379,20 @@ mod tests {
         })
     }
 
+    /// What the first of these members reports, if all that run are connected.
+    fn cluster_of(statuses: &[Value]) -> Cluster {
+        let links = json!([{ "to": 1 }, { "to": 2 }, { "to": 3 }]);
+        let members = (1..).zip(statuses).map(|(id, status)| {
+            let report = status.is_object().then(
+                || json!({ "role": status["role"], "leader": status["leader"], "links": links }),
+            );
+            json!({ "id": id, "role": "voter", "state": "running", "age_ms": 0, "report": report })
+        });
+        serde_json::from_value(json!({ "members": Vec::from_iter(members) })).unwrap()
+    }
+
     fn check(members: &[Value], expected: &[(Level, &str)]) {
-        let findings = examine(&answers_of(members));
+        let findings = examine(&answers_of(members), &cluster_of(members));
         assert_eq!(findings.len(), expected.len(), "{findings:?}");
         for ((level, text), (wanted, part)) in findings.iter().zip(expected) {
             assert!(level == wanted && text.contains(part), "{text}");

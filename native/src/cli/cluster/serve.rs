@@ -56,9 +56,12 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
             Err(error) => Ok(misused(error)),
         };
     }
-    let sources = args.files.below(args.settings);
-    match sources.and_then(|(settings, cfg)| Launch::new(settings, cfg, follower)) {
-        Ok(launch) => launch.run(&misspelt_variables(), colours(), args.peer_proxy),
+    let read = move || args.files.below(args.settings.clone());
+    match read().and_then(|(settings, cfg)| Launch::new(settings, cfg, follower)) {
+        Ok(launch) => {
+            let launch = launch.reloading(move || Ok(read()?.0));
+            launch.run(&misspelt_variables(), colours(), args.peer_proxy)
+        }
         Err(error) => Ok(misused(error)),
     }
 }

@@ -201,6 +201,17 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
         ["cluster sessions", "cluster sessions --json"],
     ),
     (
+        "cluster top",
+        ["cluster top", "cluster top --by bytes --limit 3"],
+    ),
+    (
+        "cluster rebalance",
+        [
+            "cluster rebalance --dry-run",
+            "cluster rebalance --rate 500 1 2 3",
+        ],
+    ),
+    (
         "cluster end-session",
         [
             "cluster end-session 3",

@@ -1,6 +1,10 @@
 //! One page of the list of sessions or of watches, as rows of a table.
 
 use otterkeeper_api::clients::{Sessions, Watches};
+use otterkeeper_api::top::Top;
+
+/// The text of a cell without a value.
+pub const UNKNOWN: &str = "\u{2013}";
 
 pub struct Listing {
     /// The last cell of a row is the member that serves the client.
@@ -13,7 +17,7 @@ pub struct Listing {
 
 impl From<Sessions> for Listing {
     fn from(page: Sessions) -> Self {
-        let unknown = || "\u{2013}".to_owned();
+        let unknown = || UNKNOWN.to_owned();
         let cell = |number: Option<u64>| number.map_or_else(unknown, |number| number.to_string());
         let rows = page.sessions.into_iter().map(|session| {
             [
@@ -28,6 +32,27 @@ impl From<Sessions> for Listing {
             rows: rows.collect(),
             next: page.next,
             missing: page.missing,
+        }
+    }
+}
+
+impl From<Top> for Listing {
+    fn from(top: Top) -> Self {
+        let rounded = |rate: f64| ((rate + 0.5) as u64).to_string();
+        let rows = top.clients.into_iter().map(|mut client| {
+            client.identities.insert(0, client.address);
+            [
+                client.session.map_or(UNKNOWN.into(), |id| id.0.to_string()),
+                client.identities.join(" "),
+                rounded(client.load.requests_per_second),
+                rounded(client.load.bytes_per_second / 1_000.0),
+                client.member.to_string(),
+            ]
+        });
+        Self {
+            rows: rows.collect(),
+            next: None,
+            missing: top.missing,
         }
     }
 }

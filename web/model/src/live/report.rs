@@ -21,6 +21,8 @@ pub struct Reported {
     pub waits: Option<Waits>,
     pub settings: Settings,
     pub members: Vec<Member>,
+    /// How many more voters can fail, by the server's rule.
+    pub failure_tolerance: usize,
 }
 
 /// A state that a server has yet to leave.
@@ -111,6 +113,7 @@ impl Reported {
             by: cluster.id,
             waits: cluster.lifecycle.and_then(Waits::new),
             at_ms: cluster.at_ms,
+            failure_tolerance: cluster.failure_tolerance.unwrap_or(0),
             settings: Settings {
                 election: settings.election_timeout_ms.into(),
                 heartbeat: settings.heartbeat_ms,

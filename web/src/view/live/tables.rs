@@ -1,6 +1,7 @@
 //! The sessions of the real cluster, and which client watches what.
 
-use otterkeeper_web_model::live::{Live, Operation, Side};
+use otterkeeper_api::top::Order;
+use otterkeeper_web_model::live::{Live, Operation, Side, UNKNOWN};
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
@@ -13,14 +14,22 @@ use crate::view::widgets::field::Field;
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let words = &model.words;
     let watches = live.side == Side::Watches;
-    let columns = match watches {
-        true => ["live-path", "live-kind", "live-session", "live-address"],
-        false => [
+    let columns = if watches {
+        ["live-path", "live-kind", "live-session", "live-address"]
+    } else if live.order.is_some() {
+        [
+            "live-session",
+            "live-address",
+            "live-requests",
+            "live-kilobytes",
+        ]
+    } else {
+        [
             "live-session",
             "live-address",
             "live-ephemerals",
             "znodes-watches",
-        ],
+        ]
     };
     let filter = props.handle.listener(move |handle, text: String| {
         live::change(handle, |live| {
@@ -35,7 +44,8 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let rows = rows.enumerate().map(|(key, row)| {
         let cells = row.iter().enumerate().map(|(key, cell)| {
             // A column of its own would be scrolled out of sight.
-            let end = (key == 0 && !watches).then(|| end_button(props, model, cell));
+            let end =
+                (key == 0 && !watches && cell != UNKNOWN).then(|| end_button(props, model, cell));
             html! { <td {key}>{ cell.clone() }{ for end }</td> }
         });
         html! { <tr {key}>{ for cells }</tr> }
@@ -60,7 +70,10 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     };
     html! {
         <>
-            <span class="field find"><Field name="live-filter" kind="search" label={words.get(key)} value={live.filter.clone()} enter={filter} /></span>
+            { for (!watches).then(|| orders(props, model, live)) }
+            if live.order.is_none() {
+                <span class="field find"><Field name="live-filter" kind="search" label={words.get(key)} value={live.filter.clone()} enter={filter} /></span>
+            }
             { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &args![members = missing.join(", ")]) }</p> } } }
             { refused.map(|why| html! { <p class="quote bad">{ why.text(words) }</p> }).unwrap_or_default() }
             { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
@@ -72,6 +85,20 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             { for more }
         </>
     }
+}
+
+fn orders(props: &PanelProps, model: &Model, live: &Live) -> Html {
+    let orders = [
+        ("live-by-id", None),
+        ("live-by-requests", Some(Order::Requests)),
+        ("live-by-bytes", Some(Order::Bytes)),
+    ];
+    let buttons = orders.map(|(key, order)| {
+        let onclick = props.handle.listener(move |handle, _: MouseEvent| live::sort(handle, order));
+        let is_chosen = (live.order == order).to_string();
+        html! { <button {key} class="btn" data-testid={key} aria-pressed={is_chosen} {onclick}>{ model.words.get(key) }</button> }
+    });
+    html! { <div class="seg orders" role="group" aria-label={model.words.get("live-order")}>{ for buttons }</div> }
 }
 
 fn end_button(props: &PanelProps, model: &Model, session: &str) -> Html {

@@ -34,7 +34,7 @@ pub(crate) fn Verdicts(props: &PanelProps) -> Html {
                 None if model.shown_dev().is_some() => html! {},
                 None => html! { <Strip ..strip /> },
             } }
-            { majority(&model.words, model.cluster(), &model.voters()) }
+            { majority(&model.words, model.cluster(), &model.voters(), None) }
         </div>
     }
 }
@@ -88,13 +88,20 @@ fn Strip(promises: &Promises) -> Html {
     html! { <div class="all" role="group" aria-label={words.get("verdicts")}>{ for verdicts }{ for promises.has_count.then_some(summary) }</div> }
 }
 
-/// Which of these voters reach each other, and how many more may fail.
-pub(crate) fn majority(words: &Words, cluster: &dyn ClusterView, ids: &[NodeId]) -> Html {
+/// Which of these voters reach each other, and how many more may fail. A real cluster reports that
+/// as its `tolerance`.
+pub(crate) fn majority(
+    words: &Words,
+    cluster: &dyn ClusterView,
+    ids: &[NodeId],
+    tolerance: Option<usize>,
+) -> Html {
     let together = together(cluster);
     let up = ids.iter().filter(|id| together.contains(id)).count() as u64;
     let all = ids.len() as u64;
     let need = all / 2 + 1;
-    let numbers = args![up, all, need, spare = up.saturating_sub(need)];
+    let spare = tolerance.map_or(up.saturating_sub(need), |count| count as u64);
+    let numbers = args![up, all, need, spare];
     let key = if up < need { "quorum-lost" } else { "quorum" };
     let dots = ids
         .iter()

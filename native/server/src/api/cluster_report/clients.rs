@@ -193,11 +193,11 @@ pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> api::Watches 
     }
 }
 
-fn numbers(members: &[NodeId]) -> Vec<u64> {
+pub(super) fn numbers(members: &[NodeId]) -> Vec<u64> {
     members.iter().map(|member| member.server_id()).collect()
 }
 
-fn members(peers: &Peers) -> Vec<NodeId> {
+pub(super) fn members(peers: &Peers) -> Vec<NodeId> {
     let ids = peers.life().with_view(|view| {
         let members = view.configuration().members().iter();
         members.map(|member| member.id).collect()

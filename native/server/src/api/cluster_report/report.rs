@@ -1,5 +1,7 @@
 //! What a member says of itself to viewers of the cluster.
 
+use std::time::Instant;
+
 use otterkeeper_api::Decimal;
 use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
@@ -80,6 +82,9 @@ fn of_node(peers: &Peers, hub: &NodeHandle, status: Summary) -> Report {
         status: Some(Box::new(status)),
         links: links(&view, peers),
         changes: Some(changes),
+        uptime_ms: Some(hub.uptime().as_millis() as u64),
+        load: Some(hub.activity().total(Instant::now())),
+        troubles: hub.troubles().recent(Instant::now()),
     })
 }
 
@@ -89,7 +94,13 @@ fn links(view: &View<'_>, peers: &Peers) -> Vec<Link> {
     let links = peers.links().into_iter();
     let links = links.filter(|link| configuration.member(link.to).is_some());
     links
-        .map(|link| of_link(&link, streams.iter().find(|peer| peer.id == link.to)))
+        .map(|link| {
+            let silence = peers.silence_of(link.to).filter(|_| !link.is_up);
+            Link {
+                silent_ms: silence.map(|time| time.as_millis() as u64),
+                ..of_link(&link, streams.iter().find(|peer| peer.id == link.to))
+            }
+        })
         .collect()
 }
 
@@ -99,6 +110,8 @@ fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Link {
         to: link.to.server_id(),
         up: Some(link.is_up),
         round_trip_us: link.round_trip.map(|time| time.as_micros() as u64),
+        min_round_trip_us: link.min_round_trip.map(|time| time.as_micros() as u64),
+        silent_ms: None,
         sent_bytes: Some(link.sent_bytes),
         received_bytes: Some(link.received_bytes),
         matched: stream.map(|peer| Decimal(peer.matched.0)),

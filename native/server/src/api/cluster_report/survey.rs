@@ -8,7 +8,7 @@ use std::time::{Instant, SystemTime};
 
 use bytes::Bytes;
 use futures_util::future::join_all;
-use otterkeeper_api::cluster::{Cluster, ClusterMember, Settings};
+use otterkeeper_api::cluster::{Cluster, ClusterMember, Link, Settings};
 use otterkeeper_api::names::State;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::members::Member;
@@ -150,6 +150,7 @@ impl Survey {
             asked.ask(&self.peers, member);
         }
         join_all(self.asked.values_mut().map(Asked::hear)).await;
+        self.ask_through_others().await;
         let members = members.iter().map(|member| {
             if member.id == own {
                 let report = report::of_member(&self.peers, self.summarize);
@@ -164,19 +165,46 @@ impl Survey {
         } else {
             State::Running
         };
-        Cluster {
+        let mut cluster = Cluster {
             cluster: self.peers.life().cluster(),
             settings: Some(hub.with_view(|view| settings(&view))),
             members,
             ..self.without_members(state)
-        }
+        };
+        cluster.failure_tolerance = cluster.count_failure_tolerance();
+        cluster
+    }
+
+    /// Gets the reports of the members that only others have a link to. Otherwise a broken link
+    /// would look like a dead member from its two ends.
+    async fn ask_through_others(&mut self) {
+        let unlinked = self
+            .asked
+            .keys()
+            .filter(|id| !self.peers.is_connected(**id));
+        let relays =
+            BTreeMap::from_iter(unlinked.filter_map(|id| Some((*id, self.relay_to(*id)?))));
+        let asked = self.asked.iter_mut().filter_map(|(id, asked)| {
+            asked.ask_through(&self.peers, *relays.get(id)?, *id);
+            Some(asked.hear())
+        });
+        join_all(asked).await;
+    }
+
+    /// A connected member that reports a link to this one.
+    fn relay_to(&self, member: NodeId) -> Option<NodeId> {
+        let reaches = |link: &Link| link.to == member.server_id() && link.up == Some(true);
+        self.asked.iter().find_map(|(id, asked)| {
+            let links = &asked.fresh()?.1.report.as_ref()?.links;
+            (self.peers.is_connected(*id) && links.iter().any(reaches)).then_some(*id)
+        })
     }
 
     fn of_other(&self, member: &Member) -> ClusterMember {
         let answer = self.asked.get(&member.id).and_then(Asked::fresh);
         let is_connected = self.peers.is_connected(member.id);
         if let Some((since, answer)) = answer
-            && is_connected
+            && (is_connected || self.relay_to(member.id).is_some())
         {
             return shown(member, answer.clone(), Some(since.elapsed()));
         }
@@ -235,6 +263,14 @@ impl Asked {
             Err(NotAsked::Away | NotAsked::Busy) => None,
         };
         self.since = Some(Instant::now());
+    }
+
+    /// Asks another member for the report, unless an earlier question waits for its answer.
+    fn ask_through(&mut self, peers: &Peers, relay: NodeId, member: NodeId) {
+        if self.open.is_none() {
+            let question = json!(Question::ReportOf(member.server_id()));
+            (self.open, self.since) = (peers.ask(relay, question).ok(), Some(Instant::now()));
+        }
     }
 
     /// Waits for the answer, though not for long.

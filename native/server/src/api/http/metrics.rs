@@ -1,5 +1,6 @@
 //! `/metrics`, in the text format of Prometheus.
 
+mod health;
 mod upkeep;
 mod zookeeper;
 
@@ -27,7 +28,12 @@ use crate::telemetry::{audit, logging};
 const QUOTAS_LISTED: usize = 1_000;
 
 /// All metrics of this server. Before the cluster has been formed they are few.
-pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) -> String {
+pub(super) fn metrics_of(
+    site: &Site,
+    monitor: &Monitor,
+    security: &Security,
+    failure_tolerance: Option<usize>,
+) -> String {
     let mut metrics = Metrics(String::new());
     let (name, help) = (
         "unprotected",
@@ -47,6 +53,7 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
     upkeep::put_damage(&mut metrics);
     if let Some(hub) = site.hub.get() {
         counters(hub, &mut metrics);
+        health::put(hub, &site.peers, failure_tolerance, &mut metrics);
         upkeep::put_connections(hub, &site.peers, &mut metrics);
         hub.with_view(|view| {
             state(view, &mut metrics);

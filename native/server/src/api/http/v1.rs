@@ -46,7 +46,7 @@ pub(super) fn router() -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 21] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 23] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -56,12 +56,14 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 21] {
         ("/api/v1/sessions", get(clients::sessions)),
         ("/api/v1/sessions/{id}", delete(clients::end_session)),
         ("/api/v1/watches", get(clients::watches)),
+        ("/api/v1/top", get(clients::top)),
         ("/api/v1/members", get(members::list)),
         (
             "/api/v1/members/{id}",
             get(members::show).put(members::put).delete(members::delete),
         ),
         ("/api/v1/members/{id}/may-stop", get(cluster::may_stop)),
+        ("/api/v1/members/{id}/disconnect", post(cluster::disconnect)),
         ("/api/v1/members/{id}/promote", post(members::promote)),
         ("/api/v1/members/{id}/replace", post(members::replace)),
         ("/api/v1/members/{id}/cancel", post(members::cancel)),

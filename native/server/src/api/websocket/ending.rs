@@ -27,7 +27,7 @@ pub(super) enum End {
     Closed,
     /// The node closed the connection, and what the client has not taken is dropped.
     Late,
-    /// The server stops, and everything is sent.
+    /// The server stops or sheds clients, and everything is sent.
     SentAway,
     /// The client broke the protocol or a limit, as this text says.
     CutOff(Incident, Cow<'static, str>),
@@ -117,7 +117,11 @@ impl Client {
                 Some(close_frame(CloseCode::Normal, why))
             }
             End::SentAway => {
-                let why = "the server is stopping: try another server";
+                let why = if self.hub.is_leaving() {
+                    "the server is stopping: try another server"
+                } else {
+                    "an operator is rebalancing the clients: try another server"
+                };
                 Some(close_frame(CloseCode::Away, why))
             }
             End::CutOff(incident, why) => {

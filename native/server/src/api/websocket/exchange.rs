@@ -252,6 +252,7 @@ impl Client {
             return Err(Broken::Gone.into());
         }
         (self.last_read, self.has_received) = (length, true);
+        self.hub.count_bytes(self.id, length);
         Ok(Poll::Ready(()))
     }
 }

@@ -86,8 +86,8 @@ impl Server {
             facts.connections.push(out.shown(address.clone()));
         }
         facts.conf = self.conf.clone();
-        facts.conf.connections =
-            (self.hub.limits().connections_per_address).min(self.conf.connections);
+        let total = u32::try_from(self.hub.connection_limit()).unwrap_or(u32::MAX);
+        facts.conf.connections = self.hub.limits().connections_per_address.min(total);
         if word == "mntr" {
             more.files = (open_files::count(), open_files::limit());
             let changes = self.hub.role_changes();

@@ -384,6 +384,9 @@ impl Connection {
             Poll::Ready(len) => {
                 (self.last_read, self.has_received) = (len, true);
                 BYTES_RECEIVED.add(len as u64);
+                if let Stage::Open(id) = self.stage {
+                    self.server.hub.count_bytes(id, len);
+                }
                 Ok(Poll::Ready(()))
             }
             Poll::Pending => Ok(Poll::Pending),
@@ -586,7 +589,8 @@ impl Connection {
             return false;
         }
         self.out.borrow_mut().window.ask(ask.length, reply_bytes);
-        hub.submit(id, ask.tag.into(), ask.request);
+        let bytes = ask.length + reply_bytes.unwrap_or(0);
+        hub.submit(id, ask.tag.into(), ask.request, bytes);
         true
     }
 

@@ -18,7 +18,10 @@ pub(in crate::peer) struct Traffic {
     /// The last ping on the control connection, and when it was sent.
     pinged: RefCell<Option<(Bytes, Instant)>>,
     /// How long the last answered pings took, the newest first.
-    round_trips: Cell<[Option<Duration>; 5]>,
+    round_trips: Cell<[Option<Duration>; 30]>,
+    /// Since when an answer to a ping has been awaited, and the longest wait that has ended lately.
+    awaited_since: Cell<Option<Instant>>,
+    longest_wait: Cell<Duration>,
     /// When the peer gave its last sign of life that counts here: the answer to a ping or to a question.
     heard: Cell<Option<Instant>>,
 }
@@ -34,6 +37,7 @@ impl Traffic {
 
     pub(in crate::peer) fn ping(&self, carried: &Bytes) {
         let ping = (carried.clone(), Instant::now());
+        self.awaited_since.update(|since| since.or(Some(ping.1)));
         self.pinged.replace(Some(ping));
     }
 
@@ -46,12 +50,33 @@ impl Traffic {
             trips.rotate_right(1);
             trips[0] = Some(since.elapsed());
             self.round_trips.set(trips);
+            let waited = self.awaited_since.take().unwrap_or(since).elapsed();
+            self.longest_wait.update(|longest| longest.max(waited));
         }
     }
 
     /// The shortest recent round trip, which a burst of load does not inflate.
     pub(in crate::peer) fn steady_round_trip(&self) -> Option<Duration> {
-        self.round_trips.get().into_iter().min()?
+        self.round_trips.get().into_iter().take(5).min()?
+    }
+
+    /// The shortest round trip of half a minute, which not even lasting load inflates.
+    fn min_round_trip(&self) -> Option<Duration> {
+        self.round_trips.get().into_iter().flatten().min()
+    }
+
+    /// By how much the latest pings were later than the fastest. `None` until one is answered.
+    fn take_delay(&self, is_up: bool) -> Option<Duration> {
+        let ended = self.longest_wait.take();
+        let since = if is_up {
+            self.awaited_since.get()
+        } else {
+            // That ping is lost with its connection.
+            self.awaited_since.set(None);
+            self.heard()
+        };
+        let waiting = since.map_or(Duration::ZERO, |since| since.elapsed());
+        Some(ended.max(waiting).saturating_sub(self.min_round_trip()?))
     }
 
     pub(in crate::peer) fn hear(&self) {
@@ -71,6 +96,7 @@ pub(crate) struct LinkView {
     /// Whether both connections are there.
     pub(crate) is_up: bool,
     pub(crate) round_trip: Option<Duration>,
+    pub(crate) min_round_trip: Option<Duration>,
     pub(crate) sent_bytes: u64,
     pub(crate) received_bytes: u64,
 }
@@ -85,11 +111,23 @@ impl Peers {
                 to: *to,
                 is_up,
                 round_trip: peer.traffic.round_trips.get()[0].filter(|_| is_up),
+                min_round_trip: peer.traffic.min_round_trip().filter(|_| is_up),
                 sent_bytes: peer.traffic.sent.get(),
                 received_bytes: peer.traffic.received.get(),
             }
         });
         links.collect()
+    }
+
+    /// How late each member's answers to pings have been since the last call.
+    pub(crate) fn take_link_delays(&self) -> Vec<(NodeId, Option<Duration>)> {
+        let (peers, members) = (self.0.peers.borrow(), self.members());
+        let peers = peers
+            .iter()
+            .filter(|(id, _)| members.member(**id).is_some());
+        peers
+            .map(|(id, peer)| (*id, peer.traffic.take_delay(peer.is_up())))
+            .collect()
     }
 
     pub(crate) fn is_connected(&self, id: NodeId) -> bool {

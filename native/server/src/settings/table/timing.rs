@@ -43,6 +43,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "leader-priority",
+        placeholder: "NUMBER",
+        default: Preset::Is("0"),
+        purpose: "Preference for this member as the leader. A leader hands over to a healthy voter \
+                  whose number is higher.",
+        caution: "It does not affect elections, so any voter may lead for a while.",
+        value: Value::Number(&(0..=MAX_U32), |server, number| {
+            server.leader_priority = number as u32;
+        }),
+    },
+    Setting {
         name: "ready-wait-ms",
         placeholder: "MS",
         default: Preset::Is("0"),

@@ -1,13 +1,21 @@
 //! What the commands that change the cluster share: their servers, and the form of their outcome.
 
+use core::time::Duration;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use crate::cli::console::failure::UNREACHABLE;
+use super::survey::said;
+use crate::cli::console::failure::{FAILED, UNREACHABLE};
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Servers;
+use crate::cli::remote::http::exchange_within;
+
+/// More than a server waits for the cluster.
+const LIMIT: Duration = Duration::from_secs(15);
 
 /// Options of the commands that change the cluster.
 #[derive(clap::Args)]
@@ -20,7 +28,7 @@ pub(super) struct Operator {
 }
 
 /// The exit code and the message of a command that has failed.
-pub(super) struct Failed(pub(super) u8, pub(super) String);
+pub(in crate::cli::cluster) struct Failed(pub(super) u8, pub(super) String);
 
 impl Operator {
     /// Runs a command, and prints what it has done or why it has failed.
@@ -63,4 +71,28 @@ impl Operator {
         }
         Ok(ExitCode::from(code))
     }
+}
+
+/// Asks the first server that is available.
+pub(super) async fn ask(servers: &Servers, method: &str, path: &str) -> Result<String, Failed> {
+    let mut reasons = Vec::new();
+    for server in &servers.server {
+        match exchange_within(LIMIT, &servers.access, server, (method, path), &[]).await {
+            Ok((200..300, body)) => return Ok(body),
+            Ok((503, body)) => reasons.push(format!("{server}: {}", said(&body))),
+            Ok((_, body)) => return Err(Failed(FAILED, said(&body))),
+            Err(why) => reasons.push(format!("{server}: {why}")),
+        }
+    }
+    Err(Failed(UNREACHABLE, reasons.join("; ")))
+}
+
+/// Like [`ask`], for a reply in JSON.
+pub(super) async fn ask_json<T: DeserializeOwned>(
+    servers: &Servers,
+    method: &str,
+    path: &str,
+) -> Result<T, Failed> {
+    let body = ask(servers, method, path).await?;
+    serde_json::from_str(&body).map_err(|_| Failed(FAILED, NOT_OTTERKEEPER.into()))
 }

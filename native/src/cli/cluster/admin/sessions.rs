@@ -1,21 +1,13 @@
 //! `otterkeeper cluster sessions` and `cluster end-session`.
 
-use core::time::Duration;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
 use otterkeeper_api::clients::{LONGEST_LIST, Sessions};
 
-use super::operator::{Failed, Operator};
-use super::survey::said;
+use super::operator::{Failed, Operator, ask};
 use crate::cli::args::values::session_id;
-use crate::cli::console::failure::{FAILED, UNREACHABLE};
-use crate::cli::remote::Servers;
-use crate::cli::remote::http::exchange_within;
-
-/// More than a server waits for the cluster.
-const LIMIT: Duration = Duration::from_secs(15);
 
 #[derive(clap::Args)]
 pub(super) struct End {
@@ -86,18 +78,4 @@ fn table(all: &Sessions) -> String {
         ]);
     }
     table.trim_fmt()
-}
-
-/// Asks the first server that is available.
-async fn ask(servers: &Servers, method: &str, path: &str) -> Result<String, Failed> {
-    let mut reasons = Vec::new();
-    for server in &servers.server {
-        match exchange_within(LIMIT, &servers.access, server, (method, path), &[]).await {
-            Ok((200..300, body)) => return Ok(body),
-            Ok((503, body)) => reasons.push(format!("{server}: {}", said(&body))),
-            Ok((_, body)) => return Err(Failed(FAILED, said(&body))),
-            Err(why) => reasons.push(format!("{server}: {why}")),
-        }
-    }
-    Err(Failed(UNREACHABLE, reasons.join("; ")))
 }

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::timeout;
 
-pub(super) use self::relay::cluster_of;
+pub(crate) use self::relay::cluster_of;
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;

@@ -6,6 +6,8 @@ use std::process::ExitCode;
 
 use super::leader::at_leader;
 use super::operator::Operator;
+use super::survey::{Answers, statuses};
+use crate::cli::console::print::errln;
 
 /// More than the leader waits for the outcome of an election on slow disks.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -37,6 +39,24 @@ pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
             ("POST", "transferred")
         };
         leader.ask_within(LIMIT, method, &path).await?;
+        if !args.cancel
+            && let Some(id) = preferred_voter(&leader.survey().await)
+        {
+            errln!(
+                "warning: member {id} has a higher leader-priority, so leadership will move there \
+                 once it is healthy, within seconds or, if it has just led, after a minute or more"
+            );
+        }
         Ok(done.to_owned())
     })
+}
+
+/// The voter to which the current leader would hand over by itself.
+fn preferred_voter(answers: &Answers) -> Option<u64> {
+    let leaders = answers.values().flatten().filter(|answer| answer.leads());
+    let leader = &leaders.max_by_key(|answer| answer.status.term.0)?.status;
+    let ranked = statuses(answers)
+        .filter_map(|(_, status)| status.summary.leader_priority.zip(status.summary.id));
+    let (priority, id) = ranked.filter(|(_, id)| leader.voters.contains(id)).max()?;
+    (priority > leader.summary.leader_priority?).then_some(id)
 }

@@ -1,7 +1,6 @@
-//! `/api/v1/sessions` and `/api/v1/watches`: the clients of the whole cluster, and what they watch.
-//!
-//! Both show paths and addresses. So they are for administrators, for all if the setting `four-letter-words` allows the word
-//! that shows the same, and for all if each client may take a backup, which has more than this.
+//! `/api/v1/sessions`, `/api/v1/watches` and `/api/v1/top`: the clients of the whole cluster, what
+//! they watch, and which are the busiest. They show paths and addresses, so the access table keeps
+//! them from strangers.
 
 use core::net::{IpAddr, SocketAddr};
 use core::time::Duration;
@@ -12,6 +11,7 @@ use axum::http::{HeaderMap, StatusCode};
 use otterkeeper_api::clients::{
     EndQuery, LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery,
 };
+use otterkeeper_api::top::{LONGEST_TOP, Top, TopQuery};
 use otterkeeper_node::base::id::{NodeId, SessionId};
 use otterkeeper_node::internal::is_outcome_unknown;
 use otterkeeper_node::request::Error;
@@ -37,7 +37,7 @@ pub(in crate::api::http) async fn sessions(
 ) -> Result<Json<Sessions>, Refusal> {
     let filter = SessionFilter {
         after: session_of(query.after)?.unwrap_or(0),
-        limit: checked(query.limit)?,
+        limit: checked(query.limit, LONGEST_LIST)?,
         address: address_of(query.address)?,
     };
     let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
@@ -108,7 +108,7 @@ pub(in crate::api::http) async fn watches(
     });
     let filter = WatchFilter {
         after: after.transpose()?,
-        limit: checked(query.limit)?,
+        limit: checked(query.limit, LONGEST_LIST)?,
         path: query.path,
         session: session_of(query.session)?,
         address: address_of(query.address)?,
@@ -116,6 +116,20 @@ pub(in crate::api::http) async fn watches(
     let _search = admit(&site, &headers).await?;
     let found = on_node(&site, async move |site, _| {
         Ok(cluster_report::watches(&site.peers, filter).await)
+    });
+    found.await.map(Json)
+}
+
+/// `GET /api/v1/top?limit=10&by=bytes`.
+pub(in crate::api::http) async fn top(
+    State(site): State<SiteHandle>,
+    Params(query): Params<TopQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Top>, Refusal> {
+    checked(query.limit, LONGEST_TOP)?;
+    let _search = admit(&site, &headers).await?;
+    let found = on_node(&site, async move |site, _| {
+        Ok(cluster_report::top(&site.peers, query).await)
     });
     found.await.map(Json)
 }
@@ -133,14 +147,12 @@ async fn admit(
     })
 }
 
-fn checked(limit: usize) -> Result<usize, Refusal> {
-    match (1..=LONGEST_LIST).contains(&limit) {
-        true => Ok(limit),
-        false => {
-            let why = format!("the limit {limit} is not between 1 and {LONGEST_LIST}");
-            Err(Refusal::bad_request(why))
-        }
+fn checked(limit: usize, longest: usize) -> Result<usize, Refusal> {
+    if (1..=longest).contains(&limit) {
+        return Ok(limit);
     }
+    let why = format!("the limit {limit} is not between 1 and {longest}");
+    Err(Refusal::bad_request(why))
 }
 
 /// The number of a session, as this API writes it or as logs do.
@@ -177,6 +189,7 @@ mod tests {
         let address = |text: &str| address_of(Some(text.to_owned())).is_ok();
         assert!(address("10.0.0.7") && address("10.0.0.7:80") && address("[::1]:80"));
         assert!(!address("keeper-1") && !address(""));
-        assert!(checked(0).is_err() && checked(1_000).is_ok() && checked(1_001).is_err());
+        let is_valid = |limit| checked(limit, LONGEST_LIST).is_ok();
+        assert_eq!([0, 1_000, 1_001].map(is_valid), [false, true, false]);
     }
 }

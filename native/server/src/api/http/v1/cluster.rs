@@ -5,6 +5,7 @@ use core::convert::Infallible;
 use core::time::Duration;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::body::Body;
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -12,14 +13,17 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::stream::unfold;
 use otterkeeper_api::cluster::Cluster;
+use otterkeeper_api::members::{DisconnectQuery, Disconnected, MOST_DISCONNECTS};
+use otterkeeper_node::base::id::NodeId;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::sleep;
 
 use super::members;
-use crate::api::cluster_report::{Viewer, Wish};
+use crate::api::cluster_report::{self, Viewer, Wish};
 use crate::api::http::arrival::Arrival;
+use crate::api::http::input::Params;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{SiteHandle, stopping};
+use crate::api::http::site::{SiteHandle, on_node, stopping};
 use crate::net::accept::turned_away;
 use crate::net::socket::Socket;
 
@@ -51,6 +55,10 @@ impl Stage {
         let _ = self.wishes.send(Wish::Once(sender)).await;
         state.await.map_err(|_| stopping())
     }
+
+    pub(in crate::api::http) async fn cluster(&self) -> Result<Cluster, Refusal> {
+        Ok(serde_json::from_slice(&self.survey().await?).unwrap_or_default())
+    }
 }
 
 /// `GET /api/v1/cluster`.
@@ -76,12 +84,33 @@ pub(in crate::api::http) async fn may_stop(
 ) -> Result<Response, Refusal> {
     let member = members::show(site, id).await?;
     sleep(Cluster::REUSED_FOR).await;
-    let cluster: Cluster = serde_json::from_slice(&stage.survey().await?).unwrap_or_default();
+    let cluster = stage.cluster().await?;
     cluster.may_stop(member.id).map_err(Refusal::conflict)?;
     // The released reply has no body.
     let warning = cluster.stop_warning(member.id);
     let warning = warning.map(|text| [("otterkeeper-warning", text)]);
     Ok((StatusCode::NO_CONTENT, warning, ()).into_response())
+}
+
+/// `POST /api/v1/members/{id}/disconnect?count=100`.
+pub(in crate::api::http) async fn disconnect(
+    site: State<SiteHandle>,
+    Extension(stage): Extension<Stage>,
+    id: Path<u64>,
+    Params(query): Params<DisconnectQuery>,
+) -> Result<Json<Disconnected>, Refusal> {
+    if query.count > MOST_DISCONNECTS {
+        let why = format!("one request may disconnect at most {MOST_DISCONNECTS} clients");
+        return Err(Refusal::bad_request(why));
+    }
+    let member = NodeId::of_server(members::show(site.clone(), id).await?.id);
+    let cluster = stage.cluster().await?;
+    cluster.may_rebalance().map_err(Refusal::conflict)?;
+    let done = on_node(&site, async move |site, _| {
+        let done = cluster_report::disconnect(&site.peers, member, query).await;
+        done.map_err(Refusal::conflict)
+    });
+    done.await.map(Json)
 }
 
 /// A state at once, and then two a second until the viewer goes.

@@ -107,10 +107,13 @@ impl Visit {
     /// Sends a request and waits for its reply.
     pub(in crate::api::http) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
         let is_connect = matches!(request, Request::Connect(_));
+        let mut bytes = 0;
         if let Request::Write(op) = &request {
-            self.wait_for_room(op.path().len() + op.data_len()).await?;
+            bytes = op.path().len() + op.data_len();
+            self.wait_for_room(bytes).await?;
         }
-        self.hub.request(self.conn, 0, request);
+        self.hub.count_bytes(self.conn, bytes);
+        self.hub.submit(self.conn, 0, request.into(), bytes);
         match timeout(REPLY_LIMIT, self.replies.recv()).await {
             Ok(Some(Ok((reply, cause)))) => self.explained(reply, cause),
             // Later in the session, a change may have been made.

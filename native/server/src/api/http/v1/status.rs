@@ -11,7 +11,7 @@ use otterkeeper_api::status::{MemberStatus, Mirror, Status, Subtree, Summary, Wa
 use otterkeeper_api::{Decimal, legacy};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
-use otterkeeper_node::internal::verdicts;
+use otterkeeper_node::internal::{leader_priority, verdicts};
 use otterkeeper_node::lifecycle::Phase;
 use otterkeeper_node::node::View;
 use otterkeeper_node::service::tree::Tree;
@@ -200,6 +200,7 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
         id: Some(view.id().server_id()),
         role: role_name(view.role()),
         leader: view.leader().map(NodeId::server_id),
+        leader_priority: Some(leader_priority(view)),
         change_pending: machine.members().pending().is_some(),
         pending: members::pending(view),
         peers_reached: peers.reached(),

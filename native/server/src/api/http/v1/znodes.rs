@@ -71,7 +71,7 @@ pub(in crate::api::http) async fn get(
                 .identities(view)
                 .map_err(|error| Refusal::of(error, "the Authorization header")),
         })?;
-        Ok(Some(hub.read(local, ids)))
+        Ok(Some(hub.read(local, &caller.address, ids)))
     });
     let reply = match checked.await?? {
         Some(Reading::Done(reply)) => reply,

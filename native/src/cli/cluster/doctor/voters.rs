@@ -1,0 +1,123 @@
+//! How many voters the cluster can lose, and which members are behind.
+
+use otterkeeper_api::cluster::Cluster;
+use otterkeeper_api::legacy::Status;
+use otterkeeper_api::names::{Role, State};
+use tokio::time::sleep;
+
+use super::{Finding, Level};
+use crate::cli::cluster::admin::survey::{Answers, cluster_of, is_in, reachable, statuses};
+use crate::cli::remote::protection::Access;
+
+/// How many log entries a follower may lag before it is reported.
+const USUAL_LAG: u64 = 1_000;
+/// How often the cluster is looked at before a lag counts as lasting.
+const LOOKS: usize = 4;
+
+/// The members' reports; empty if no server has them. Under load, a member is often behind for a
+/// moment, so this looks again before it settles for that.
+pub(super) async fn settled_cluster(access: &Access, answers: &Answers) -> Cluster {
+    let running = reachable(answers).filter(|(_, status)| status.summary.state == State::Running);
+    let Some((server, asked)) =
+        running.min_by_key(|(_, status)| status.summary.role != Role::Leader)
+    else {
+        return Cluster::default();
+    };
+    let members = Vec::from_iter(statuses(answers));
+    let is_settled = |cluster: &Cluster| {
+        let mut lags = members
+            .iter()
+            .filter_map(|member| lag(asked, *member, cluster));
+        let tolerance = cluster.count_failure_tolerance();
+        tolerance.is_none_or(|tolerance| tolerance >= spare(asked, &members))
+            && lags.next().is_none()
+    };
+    let mut cluster = Cluster::default();
+    for look in 0..LOOKS {
+        if look > 0 {
+            sleep(Cluster::REUSED_FOR).await;
+        }
+        match cluster_of(access, server).await {
+            Ok(new) if new.cluster == asked.summary.cluster => cluster = new,
+            _ => break,
+        }
+        if is_settled(&cluster) {
+            break;
+        }
+    }
+    cluster
+}
+
+fn running_voters(leader: &Status, running: &[(&String, &Status)]) -> usize {
+    let following = running
+        .iter()
+        .filter(|(_, status)| status.summary.leader.is_some());
+    let ids = following.filter_map(|(_, status)| status.summary.id);
+    ids.filter(|id| leader.voters.contains(id)).count()
+}
+
+/// The running voters beyond a majority, which is the most that the cluster could lose.
+fn spare(leader: &Status, running: &[(&String, &Status)]) -> usize {
+    running_voters(leader, running).saturating_sub(leader.voters.len() / 2 + 1)
+}
+
+pub(super) fn quorum(
+    leader: &Status,
+    running: &[(&String, &Status)],
+    cluster: &Cluster,
+) -> Vec<Finding> {
+    let (up, all) = (running_voters(leader, running), leader.voters.len());
+    if all == 1 {
+        let text =
+            "there is only one voter, which is a single point of failure: add two more members";
+        return vec![(Level::Warning, text.into())];
+    }
+    let counted = format!("{up} of {all} voters are running");
+    let mut findings = vec![match cluster.count_failure_tolerance() {
+        None => (Level::Good, counted),
+        Some(tolerance) => {
+            let text = format!("{counted}, and the cluster can tolerate losing {tolerance} more");
+            if tolerance < spare(leader, running) {
+                let defects = cluster.defects().join(", and ");
+                (Level::Warning, format!("{text}, because {defects}"))
+            } else if tolerance > 0 {
+                (Level::Good, text)
+            } else if up == all {
+                (Level::Warning, text)
+            } else {
+                (
+                    Level::Warning,
+                    format!("{text}: bring the others back soon"),
+                )
+            }
+        }
+    }];
+    if all.is_multiple_of(2) {
+        let text = format!(
+            "{all} voters tolerate no more failures than {}: add or remove one",
+            all - 1
+        );
+        findings.push((Level::Warning, text));
+    }
+    findings
+}
+
+/// Whether a server is far behind what the leader had committed, even by its latest report.
+pub(super) fn lag(
+    leader: &Status,
+    (server, status): (&String, &Status),
+    cluster: &Cluster,
+) -> Option<Finding> {
+    // A server that waits to be added has no log yet, and an old copy gets none.
+    let id = status.summary.id.filter(|_| !is_in(status, "old-copy"))?;
+    let latest = cluster.report(id).and_then(|report| report.applied);
+    let applied = status.summary.applied.0.max(latest.unwrap_or_default().0);
+    let behind = leader.commit.0.saturating_sub(applied);
+    (behind > USUAL_LAG).then(|| {
+        let text = format!(
+            "{server} is {behind} entries behind the leader: if the lag does not shrink, check its \
+             disk and network"
+        );
+        (Level::Warning, text)
+    })
+}
