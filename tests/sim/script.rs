@@ -91,8 +91,8 @@ pub(crate) fn as_shipped(text: &str) -> String {
         // The limits follow from the election timeout, and the script's own take precedence.
         let election = words.iter().position(|it| *it == "election");
         let election = election.map_or(Vec::new(), |at| words.drain(at..at + 2).collect());
-        let settings =
-            format!("settings server outage-grace 10s slow-disks on level {FEATURE_LEVEL}");
+        let later = "outage-grace 10s slow-disks on near-successor on";
+        let settings = format!("settings server {later} level {FEATURE_LEVEL}");
         words.splice(2..2, election.into_iter().chain([&*settings]));
         words.join(" ") + "\n"
     };
