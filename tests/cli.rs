@@ -8,6 +8,7 @@ mod exports;
 mod jobs;
 mod mistakes;
 mod recipes;
+mod supervision;
 mod terminal;
 mod tools;
 mod verbs;

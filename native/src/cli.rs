@@ -24,7 +24,7 @@ use self::access::{acl, quota};
 use self::args::misused;
 use self::args::secrets::hide_secrets;
 use self::cluster::{admin, dev, doctor, flight, recover, serve, zk_server};
-use self::console::print::{outln, output_error};
+use self::console::print::{self, outln, output_error};
 use self::console::terminal::print_error;
 use self::coordination::{elect, group, lock, queue, service, settings};
 use self::data::watch;
@@ -144,7 +144,7 @@ pub fn main() -> ExitCode {
             Ok(ExitCode::SUCCESS)
         }
     };
-    match outcome {
+    let code = match outcome {
         Ok(ExitCode::SUCCESS) if let Some(error) = output_error() => {
             print_error(&format!("cannot write to standard output: {error}"));
             ExitCode::FAILURE
@@ -154,7 +154,9 @@ pub fn main() -> ExitCode {
             print_error(&format!("{error:#}"));
             ExitCode::FAILURE
         }
-    }
+    };
+    print::flush();
+    code
 }
 
 /// Treats empty environment variables as unset, because container templates often leave variables empty.

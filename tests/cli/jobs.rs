@@ -67,6 +67,17 @@ impl Bench {
         wait_until("the work writes", || self.worked(), |bytes| 0 < *bytes);
     }
 
+    /// Waits until the work has taken several more steps.
+    #[track_caller]
+    fn goes_on(&self) {
+        let before = self.worked();
+        wait_until(
+            "the work goes on",
+            || self.worked(),
+            |bytes| *bytes > before + 5,
+        );
+    }
+
     /// Starts a command, and waits until it watches a znode.
     #[track_caller]
     fn start_watching(&self, words: &[&str]) -> Process {
@@ -161,6 +172,17 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
     );
     assert_eq!(end(waits, Signal::HUP), Some(125));
     assert_eq!(bench.list("/locks/c").len(), 1);
+    // After Ctrl-C, a script must not take its next step without the lock's.
+    let mut waits = bench.start(&["lock", "c", "--", "true"]);
+    wait_until(
+        "it is in the queue",
+        || bench.list("/locks/c"),
+        |queue| queue.len() == 2,
+    );
+    assert_eq!(
+        waits.end_with(Signal::INT).signal(),
+        Some(Signal::INT.as_raw())
+    );
     assert_eq!(end(child, Signal::TERM), Some(128 + Signal::TERM.as_raw()));
 }
 
@@ -283,9 +305,95 @@ fn a_lost_claim_stops_the_command_unless_it_only_warns() {
         || child.log(),
         |it| it.contains("lost the claim"),
     );
-    let before = bench.worked();
-    wait_until("the work goes on", || bench.worked(), |it| *it > before + 5);
+    bench.goes_on();
     assert_eq!(end(child, Signal::TERM), Some(128 + Signal::TERM.as_raw()));
+}
+
+#[test]
+fn a_daemon_survives_a_normal_exit() {
+    if skip_unless_linux("setsid") {
+        return;
+    }
+    let bench = Bench::new();
+    let daemon = "setsid sh -c 'while echo >>$WORK_FILE; do sleep 0.05; done' &";
+    assert_eq!(bench.run(&["lock", "a", "--", "sh", "-c", daemon]), Some(0));
+    // It ends when the folder is removed.
+    bench.goes_on();
+}
+
+#[test]
+fn a_command_has_the_time_to_stop_that_its_option_gives() {
+    let bench = Bench::new();
+    // That is longer than the default.
+    let script = format!("trap 'sleep 6; exit 7' TERM; {WORK}");
+    let child = bench.start(&["lock", "a", "--kill-after=1m", "--", "sh", "-c", &script]);
+    bench.begins();
+    assert_eq!(end(child, Signal::TERM), Some(7));
+    assert!(bench.has_ended());
+
+    let child = bench.start(&["lock", "a", "--kill-after=0", "--", "sh", "-c", &script]);
+    bench.begins();
+    assert_eq!(end(child, Signal::TERM), Some(128 + Signal::KILL.as_raw()));
+}
+
+#[test]
+fn an_expired_session_spares_a_service_and_a_command_that_only_warns() {
+    let bench = Bench::new();
+    for (words, parent, znodes, code) in [
+        (
+            &["service", "register", "a", "h:1"][..],
+            "/services/a",
+            1,
+            143,
+        ),
+        (&["lock", "a", "--warn"], "/locks/a", 0, 125),
+    ] {
+        let rest = ["--session-timeout=4s", "--", "sh", "-c", WORK];
+        let child = bench.start(&[words, &rest].concat());
+        bench.begins();
+        signal(child.id(), Signal::STOP);
+        wait_until("the session expires", || bench.list(parent), Vec::is_empty);
+        signal(child.id(), Signal::CONT);
+        let sessions = || metric(bench.server(), "sessions");
+        wait_until("it has a new session", sessions, |count| *count == Some(1));
+        wait_until(
+            "a service is back",
+            || bench.list(parent),
+            |names| names.len() == znodes,
+        );
+        bench.goes_on();
+        assert_eq!(end(child, Signal::TERM), Some(code), "{words:?}");
+        assert!(bench.has_ended());
+    }
+}
+
+#[test]
+fn a_candidate_that_rejoins_restarts_its_command_once_the_old_one_has_ended() {
+    let bench = Bench::new();
+    // Each run notes its token, unless the one before it is still alive.
+    let script = "kill -0 $(cat $WORK_FILE.pid) && exit 3; echo $$ >$WORK_FILE.pid
+                  trap '' TERM; echo $OTTERKEEPER_TOKEN >>$WORK_FILE; exec sleep 600";
+    let options = ["--rejoin", "--session-timeout=4s", "--kill-after=1s"];
+    let child = bench.start(&[&["elect", "a"], &options[..], &["--", "sh", "-c", script]].concat());
+    let tokens = || -> Vec<u64> {
+        let lines = fs::read_to_string(&bench.file).unwrap_or_default();
+        lines.lines().map(|token| token.parse().unwrap()).collect()
+    };
+    let runs = |count| wait_until("the command starts", tokens, |all| all.len() >= count);
+    runs(1);
+    let znode = format!("/elections/a/{}", bench.list("/elections/a")[0]);
+    assert_eq!(bench.run(&["delete", &znode]), Some(0));
+    runs(2);
+    signal(child.id(), Signal::STOP);
+    wait_until(
+        "the session expires",
+        || bench.list("/elections/a"),
+        Vec::is_empty,
+    );
+    signal(child.id(), Signal::CONT);
+    assert!(runs(3).is_sorted_by(|earlier, later| earlier < later));
+    assert_eq!(end(child, Signal::TERM), Some(128 + Signal::KILL.as_raw()));
+    assert!(bench.list("/elections/a").is_empty());
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use core::time::Duration;
 use std::fs::{self, File};
 use std::io::{Read, Write};
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::Path;
 use std::process::Command;
 use std::sync::mpsc;
@@ -12,7 +12,8 @@ use std::thread;
 use std::time::Instant;
 
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Process, binary, otterkeeper, skip_unless_linux, temp_folder, wait_until,
+    Cluster, PATIENCE, Process, Signal, binary, otterkeeper, skip_unless_linux, temp_folder,
+    wait_until,
 };
 use rustix::fs::{Mode, OFlags, open};
 use rustix::io::{FdFlags, fcntl_setfd};
@@ -50,25 +51,8 @@ impl Terminal {
     }
 
     /// Runs a command as the only one of a new terminal.
-    fn run(mut command: Command) -> Self {
-        let (keys, screen) = pair();
-        let controlling = screen.try_clone().expect("a descriptor");
-        command
-            .env("TERM", "xterm")
-            .stdin(screen.try_clone().expect("a descriptor"))
-            .stdout(screen.try_clone().expect("a descriptor"))
-            .stderr(screen);
-        // SAFETY: between fork and exec only two system calls are made, which touch no memory of this
-        // process.
-        unsafe {
-            command.pre_exec(move || {
-                setsid()?;
-                Ok(ioctl_tiocsctty(&controlling)?)
-            });
-        }
-        let shell = Process::spawn(&mut command);
-        // Closes this process's copies of the screen, so that the screen closes with the shell.
-        drop(command);
+    fn run(command: Command) -> Self {
+        let (keys, shell) = start_on_terminal(command);
         let mut from = keys.try_clone().expect("a descriptor");
         let (to, shown) = mpsc::channel();
         thread::spawn(move || {
@@ -123,9 +107,36 @@ impl Terminal {
     }
 }
 
+/// Starts a command as the only one of a new terminal, and returns the keyboard too.
+pub(super) fn start_on_terminal(mut command: Command) -> (File, Process) {
+    let (keys, screen) = pair();
+    let controlling = screen.try_clone().expect("a descriptor");
+    command
+        .env("TERM", "xterm")
+        .stdin(screen.try_clone().expect("a descriptor"))
+        .stdout(screen.try_clone().expect("a descriptor"))
+        .stderr(screen);
+    // SAFETY: between fork and exec only two system calls are made, which touch no memory of this
+    // process.
+    unsafe {
+        command.pre_exec(move || {
+            setsid()?;
+            Ok(ioctl_tiocsctty(&controlling)?)
+        });
+    }
+    let shell = Process::spawn(&mut command);
+    // Closes this process's copies of the screen, so that the screen closes with the shell.
+    drop(command);
+    (keys, shell)
+}
+
 /// Both ends of a pseudo-terminal: the keyboard's, and the program's.
 fn pair() -> (File, File) {
-    let keys = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).expect("a pseudo-terminal");
+    let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY;
+    // Otherwise another thread's child could inherit it, and keep the terminal open.
+    #[cfg(target_os = "linux")]
+    let flags = flags | OpenptFlags::CLOEXEC;
+    let keys = openpt(flags).expect("a pseudo-terminal");
     // The shell must not inherit its own keyboard.
     fcntl_setfd(&keys, FdFlags::CLOEXEC).expect("it is open");
     grantpt(&keys).expect("it is ours");
@@ -303,13 +314,6 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     terminal.press("otter\r");
     terminal.shows("read otter");
 
-    // Some shells lose a signal that comes while they start a program, so the work starts none.
-    terminal
-        .press("\"$otterkeeper\" lock a -- sh -c 'echo be''gun; exec sleep 60'; echo co''de $?\r");
-    terminal.shows("begun");
-    terminal.press(CONTROL_C);
-    terminal.shows("code 130");
-
     // The command decides what Ctrl-C means.
     let script = "trap \"echo ca\"\"ught; exit 7\" INT; echo be''gun; while :; do :; done";
     let line = format!("\"$otterkeeper\" lock a -- sh -c '{script}'");
@@ -332,11 +336,11 @@ fn an_entry_goes_back_after_ctrl_c_whatever_its_command_does() {
     let run = |args: &[&str]| otterkeeper(&[args, &["--server", server]].concat()).stdout;
     run(&["queue", "put", "jobs", "send the mail"]);
     for (before, code) in [
-        ("trap 'exit 0' INT", 1),
-        ("trap 'exit 7' INT", 7),
+        ("trap 'exit 0' INT", Some(1)),
+        ("trap 'exit 7' INT", Some(7)),
         // A shell's background process ignores Ctrl-C, and must not keep the claim.
-        ("sleep 600 & trap 'exit 0' INT", 1),
-        ("trap - INT", 130),
+        ("sleep 600 & trap 'exit 0' INT", Some(1)),
+        ("trap - INT", None),
     ] {
         let mut take = Command::new(binary());
         take.args(["queue", "take", "--set-aside", "--server", server, "jobs"]);
@@ -346,7 +350,9 @@ fn an_entry_goes_back_after_ctrl_c_whatever_its_command_does() {
         terminal.shows("begun");
         terminal.press(CONTROL_C);
         terminal.shows("interrupted before it finished; the entry stays in the queue");
-        assert_eq!(terminal.ends(), Some(code), "{before}");
+        let status = terminal.shell.ends();
+        let signal = code.is_none().then_some(Signal::INT.as_raw());
+        assert_eq!((status.code(), status.signal()), (code, signal), "{before}");
         assert_eq!(run(&["queue", "peek", "jobs"]), b"send the mail\n");
     }
 }

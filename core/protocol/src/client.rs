@@ -252,6 +252,13 @@ impl Client {
         }
     }
 
+    /// When a holder must have stopped. Its session lasts at least a sixth of the timeout longer
+    /// than it is certain, of which this leaves a part for clock drift and scheduling.
+    // See docs/design-rules.md#session-leases.
+    pub(crate) fn stop_by(&self) -> Time {
+        self.certain_until() + Span(self.timeout.0 / 8)
+    }
+
     /// Whether the session was closed, or the client was stopped.
     #[must_use]
     pub fn is_gone(&self) -> bool {

@@ -40,6 +40,12 @@ pub fn is_for_application(client: &Client, event: &WatchEvent) -> bool {
     client.is_for_application(event)
 }
 
+/// When a holder must have stopped, unless a server confirms the session again.
+#[must_use]
+pub fn stop_by(client: &Client) -> Time {
+    client.stop_by()
+}
+
 /// Enqueues values with their priorities, in order and in as few transactions as possible.
 pub fn put_all(
     producer: &mut Producer,

@@ -7,6 +7,7 @@ pub use otterkeeper_protocol::internal::first_failure;
 
 use crate::client::Client;
 use crate::error::ClientError;
+pub use crate::lease::Lease;
 use crate::task::Order;
 
 /// Makes persistent watches resume after an expired session, as they do after a reconnect.
@@ -19,4 +20,10 @@ pub fn keep_watches(client: &Client) {
 #[must_use]
 pub fn closed(client: &Client) -> ClientError {
     client.closed()
+}
+
+/// The lease of the client's current session.
+#[must_use]
+pub fn lease(client: &Client) -> Lease {
+    client.attachment().lease.clone()
 }

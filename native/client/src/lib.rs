@@ -75,6 +75,7 @@ mod error;
 mod events;
 #[doc(hidden)]
 pub mod internal;
+mod lease;
 mod link;
 mod lock;
 mod observers;

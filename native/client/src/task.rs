@@ -12,7 +12,7 @@ use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::{expect_slow_replies, part_arrived};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::{
-    Routes, call_for_recipe, detect_data_loss, failure, is_for_application, keep_watches,
+    Routes, call_for_recipe, detect_data_loss, failure, is_for_application, keep_watches, stop_by,
 };
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
@@ -22,6 +22,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
 use crate::dial::{NoConnection, Tls};
+use crate::lease::Lease;
 use crate::link::{Arrival, Link};
 use crate::platform::steady_time;
 use crate::queue::registry::Queues;
@@ -41,6 +42,7 @@ const CALLS: usize = ClientConfig::new(1).calls as usize;
 pub(crate) struct Attachment {
     pub(crate) server: String,
     pub(crate) session: SessionId,
+    pub(crate) lease: Lease,
     /// The latest error that the server gave a cause for, and that cause.
     pub(crate) refusal: Option<(Error, String)>,
     /// The cause that the server gave for the end of the latest connection.
@@ -100,6 +102,9 @@ pub(crate) struct Task {
     start: u64,
     orders: mpsc::UnboundedReceiver<Order>,
     attachment: Arc<Mutex<Attachment>>,
+    /// The attachment's lease, and the session that it belongs to.
+    lease: Lease,
+    leased_session: SessionId,
     /// Receives the results of attempts until the first session is open.
     trials: Option<mpsc::UnboundedSender<Trial>>,
     /// Why the present connection could not be opened.
@@ -134,6 +139,8 @@ impl Task {
             start: steady_time(),
             orders,
             attachment,
+            lease: Lease::default(),
+            leased_session: SessionId(0),
             trials: Some(trials),
             unreachable: None,
             link: None,
@@ -310,6 +317,7 @@ impl Task {
 
     /// `is_for_recipes` keeps a watch event from the listeners.
     fn carry_out(&mut self, out: Vec<Output>, is_for_recipes: bool) {
+        self.update_lease();
         if let Some(why) = failure(&self.core) {
             self.lock_attachment().failure = Some(why);
         }
@@ -331,6 +339,17 @@ impl Task {
                 Output::Event(event) => self.publish(event, is_for_recipes),
             }
         }
+    }
+
+    fn update_lease(&mut self) {
+        if self.leased_session != self.core.session() {
+            self.leased_session = self.core.session();
+            core::mem::take(&mut self.lease).end();
+            self.lock_attachment().lease = self.lease.clone();
+        }
+        let (certain_until, stop_by) = (self.core.certain_until(), stop_by(&self.core));
+        self.lease
+            .renew(self.start + certain_until.0, self.start + stop_by.0);
     }
 
     /// Gives an outcome to its asker, and every other event to those that it concerns.

@@ -159,6 +159,13 @@ pub(crate) const TIMEOUT: Need = Need {
     packages: ["coreutils"; 3],
 };
 
+/// The tests that need them run only on Linux.
+pub(crate) const UTIL_LINUX: Need = Need {
+    name: "flock and setsid",
+    is_met: || !cfg!(target_os = "linux") || has("flock") && has("setsid"),
+    packages: ["util-linux", "util-linux", ""],
+};
+
 pub(crate) const SHELLCHECK: Need = Need {
     name: "ShellCheck",
     is_met: || has("shellcheck"),

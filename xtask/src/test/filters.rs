@@ -29,6 +29,7 @@ pub(super) const DEBIAN: &str = "test(/^zookeeper::debian::/)";
 
 /// The slowest tests with real servers. They need nothing beyond the main suite's programs.
 pub(super) const MORE_PROCESSES: &str = "test(/^(\
+    cli::supervision|\
     released::data|\
     repo::documentation::(commands|runbooks)|\
     server::(copies|degraded|placement|snapshots)|\

@@ -12,7 +12,7 @@ use super::runner::{Kind, Runner};
 use super::{browser, chart, checks, filters, mutants, seeds, servers};
 use crate::install::system::{
     BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, GIT, JAVA, JETTY, KERBEROS, KOREAN_FONT, LINTIAN, NODE,
-    Need, OPENSSL, PROMETHEUS, PYTHON, SHELLCHECK, SYSTEMD, TIMEOUT,
+    Need, OPENSSL, PROMETHEUS, PYTHON, SHELLCHECK, SYSTEMD, TIMEOUT, UTIL_LINUX,
 };
 use crate::step::Step;
 
@@ -161,7 +161,7 @@ pub(super) const MUTANTS: &str = "mutants";
 
 const BROWSER: Requirement = Programs(&[NODE, CHROMIUM, KOREAN_FONT]);
 /// What tests use to reach real servers as their users do.
-const CLIENTS: Requirement = Programs(&[PYTHON, OPENSSL, CURL, TIMEOUT]);
+const CLIENTS: Requirement = Programs(&[PYTHON, OPENSSL, CURL, TIMEOUT, UTIL_LINUX]);
 const OTHER_SERVICES: Requirement = Programs(&[KERBEROS, PROMETHEUS, FAKETIME, BUBBLEWRAP]);
 
 /// Within a lane, steps run in this order.

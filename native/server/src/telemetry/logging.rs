@@ -79,16 +79,13 @@ pub(crate) struct LastLines(LineWriter);
 
 impl Drop for LastLines {
     fn drop(&mut self) {
-        let until = Instant::now() + LAST_LINES_LIMIT;
-        while self.0.counts.waiting.load(Ordering::Acquire) != 0 && Instant::now() < until {
-            thread::sleep(Duration::from_millis(1));
-        }
+        self.0.wait_for_last_lines();
     }
 }
 
 /// The way to the thread that writes. It takes one whole line at a time and never waits.
 #[derive(Clone)]
-pub(crate) struct LineWriter {
+pub struct LineWriter {
     lines: SyncSender<Vec<u8>>,
     counts: Arc<Counts>,
 }
@@ -100,7 +97,11 @@ struct Counts {
 }
 
 impl LineWriter {
-    pub(crate) fn start(out: impl Write + Send + 'static) -> io::Result<Self> {
+    /// Starts the thread.
+    ///
+    /// # Errors
+    /// If the system refuses another thread.
+    pub fn start(out: impl Write + Send + 'static) -> io::Result<Self> {
         let (lines, queue) = sync_channel(WAITING_LINES);
         let counts = Arc::<Counts>::default();
         let shared = Arc::clone(&counts);
@@ -108,6 +109,14 @@ impl LineWriter {
             .name("logging".into())
             .spawn(move || write_lines(out, &queue, &shared))?;
         Ok(Self { lines, counts })
+    }
+
+    /// Waits until all lines are written, but not longer than a second.
+    pub fn wait_for_last_lines(&self) {
+        let until = Instant::now() + LAST_LINES_LIMIT;
+        while self.counts.waiting.load(Ordering::Acquire) != 0 && Instant::now() < until {
+            thread::sleep(Duration::from_millis(1));
+        }
     }
 
     /// Lines that could not be written.

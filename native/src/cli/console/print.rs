@@ -5,6 +5,11 @@ use core::fmt::Arguments;
 use std::io::{self, ErrorKind, Write};
 use std::sync::OnceLock;
 
+use nix::sys::signal::{SigSet, SigmaskHow};
+use otterkeeper_server::internal::LineWriter;
+
+/// Writes to standard error after [`never_block`].
+static BACKGROUND: OnceLock<LineWriter> = OnceLock::new();
 /// The first failure of [`out`].
 static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
 
@@ -18,7 +23,7 @@ macro_rules! outln {
 /// Like `eprintln!`, but ignores failures, because there is nowhere to report them.
 macro_rules! errln {
     ($($line:tt)+) => {
-        $crate::cli::console::print::err(format!("{}\n", format_args!($($line)+)))
+        $crate::cli::console::print::err(&format!("{}\n", format_args!($($line)+)))
     };
 }
 
@@ -33,8 +38,30 @@ pub(crate) fn out(text: Arguments<'_>) {
     }
 }
 
-pub(crate) fn err(text: String) {
-    let _ = io::stderr().write_all(text.as_bytes());
+pub(crate) fn err(text: &str) {
+    let _ = match BACKGROUND.get() {
+        Some(writer) => writer.clone().write_all(text.as_bytes()),
+        None => io::stderr().write_all(text.as_bytes()),
+    };
+}
+
+/// Leaves all later messages to a thread, so that a full pipe or Ctrl-S cannot block this one.
+pub(crate) fn never_block() -> io::Result<()> {
+    if BACKGROUND.get().is_none() {
+        // The thread inherits the mask. If it handled a signal, this one could learn of it late.
+        let mask = SigSet::all().thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
+        let writer = LineWriter::start(io::stderr());
+        mask.thread_set_mask()?;
+        let _ = BACKGROUND.set(writer?);
+    }
+    Ok(())
+}
+
+/// Gives that thread a moment to write its messages, before the process ends.
+pub(crate) fn flush() {
+    if let Some(writer) = BACKGROUND.get() {
+        writer.wait_for_last_lines();
+    }
 }
 
 /// Why some output of [`outln`] is missing, if it is.

@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::internal::closed;
+use otterkeeper_client::internal::{Lease, closed, lease};
 use otterkeeper_client::{Running, unique};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
@@ -16,7 +16,7 @@ use otterkeeper_node::request::Listed;
 use otterkeeper_node::service::path;
 use tokio::time::sleep;
 
-use super::job::{self, Job, cannot_run, exit_code};
+use super::job::{self, Ending, Hold, JobOptions, NOT_HELD, cannot_run};
 use super::options::RecipeRemote;
 use crate::cli::args::payload::shown;
 use crate::cli::args::time_spans::or_seconds;
@@ -27,9 +27,6 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
 
-/// Exit code if the lock was not acquired, or if a lock or a claim was lost while the command ran.
-/// `timeout` and `env` use codes nearby.
-pub(crate) const NOT_HELD: u8 = 125;
 /// Time that the servers have to confirm that a lock, an entry or an address is given up. Without their reply, that
 /// happens when the session ends. They have as long after `--wait` to show whether something is free.
 pub(crate) const REPLY_TIME: Duration = Duration::from_secs(5);
@@ -50,15 +47,25 @@ pub(crate) struct Guarded {
     /// Let the servers delete the path once it is unused. Not for paths that kazoo shares.
     #[arg(long)]
     temporary: bool,
+    #[command(flatten)]
+    job: JobOptions,
     /// Command to run, with its arguments. It receives the fencing token in the environment variable OTTERKEEPER_TOKEN.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 
+/// What to do once the command has been stopped because the lock may have been lost.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AfterLoss {
+    Exit,
+    Rejoin,
+}
+
 /// Run a command while holding a lock.
 ///
-/// The lock is released once the command and every process it started have exited. Signals are forwarded to all of
-/// them. Exits with the command's exit code, or with 125 if the lock was not acquired or was lost.
+/// The lock is released once the command and every process it started have exited. They are all
+/// stopped if the lock may be lost, or if a signal ends or suspends this process. Exits with the
+/// command's exit code, or with 125 if the lock was not acquired or was lost.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
@@ -83,7 +90,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         (_, true) => Kind::Write,
         _ => Kind::Exclusive,
     };
-    args.guarded.run(args.remote, &args.path, kind)
+    args.guarded
+        .run(args.remote, &args.path, kind, AfterLoss::Exit)
 }
 
 /// Parses a path, or a name below `parent`.
@@ -129,16 +137,25 @@ impl Guarded {
         remote: RecipeRemote,
         path: &str,
         kind: Kind,
+        after_loss: AfterLoss,
     ) -> anyhow::Result<ExitCode> {
         remote.run(async |session| {
-            let mut lock = session
-                .client
-                .start(Lock::new(path, kind, unique(), name()).temporary(self.temporary));
-            let mut signals = Signals::listen();
-            let token = self.acquire(session, &mut lock, &mut signals).await?;
-            let outcome = self.under(&mut lock, token, &mut signals).await;
-            release(&mut lock).await;
-            outcome
+            let mut signals = Signals::listen_to_all();
+            loop {
+                let lock = Lock::new(path, kind, unique(), name()).temporary(self.temporary);
+                let mut lock = session.client.start(lock);
+                let token = self.acquire(session, &mut lock, &mut signals).await?;
+                let lease = lease(&session.client);
+                let ending = self.under(&mut lock, token, lease, &mut signals).await;
+                let rejoins = after_loss == AfterLoss::Rejoin && matches!(ending, Ok(Ending::Lost));
+                if !rejoins || signals.has_arrived() {
+                    release(&mut lock).await;
+                    return ending?.outcome();
+                }
+                // The session may have survived, and with it the old znode.
+                lock.send(Lock::release);
+                errln!("rejoining {path}");
+            }
         })
     }
 
@@ -161,7 +178,7 @@ impl Guarded {
                 // A command that starts after Ctrl-C would never learn of it.
                 _ = signals.next() => {
                     release(lock).await;
-                    return Err(Failure::Reported(NOT_HELD));
+                    return Err(signals.failure_or(NOT_HELD));
                 }
                 event = lock.next_event() => match event {
                     Some(LockEvent::Acquired { token }) => return Ok(token),
@@ -203,45 +220,42 @@ impl Guarded {
         &self,
         lock: &mut Running<Lock>,
         token: Index,
+        lease: Lease,
         signals: &mut Signals,
-    ) -> Result<(), Failure> {
+    ) -> Result<Ending, Failure> {
         let path = lock.recipe().path().to_owned();
         let mut command = job::command(&self.command);
         command
             .env("OTTERKEEPER_TOKEN", token.to_string())
             .env("OTTERKEEPER_LOCK", &path);
-        let job = Job::start(&mut command);
-        let mut job = job.map_err(|error| cannot_run(&self.command, &error))?;
-        let mut is_lost = false;
-        loop {
-            tokio::select! {
-                biased;
-                status = job.ended(signals) => {
-                    let code = exit_code(status.map_err(Failure::Output)?);
-                    return match code {
-                        _ if is_lost => Err(Failure::Reported(NOT_HELD)),
-                        0 => Ok(()),
-                        code => Err(Failure::Reported(code)),
-                    };
-                }
-                event = lock.next_event(), if !is_lost => match event {
-                    Some(LockEvent::Suspended) if self.warn => print_error(&format!(
+        let hold = (!self.warn).then(|| Hold {
+            lease,
+            loss_message: format!("another client may hold {path}; stopping the command"),
+        });
+        let mut has_outlived_lock = false;
+        let lost = async {
+            while let Some(event) = lock.next_event().await {
+                match event {
+                    LockEvent::Suspended if self.warn => print_error(&format!(
                         "the session may have expired, and another client may hold {path}; \
                          this command's fencing token is {token}"
                     )),
-                    Some(LockEvent::Resumed) => errln!("{path} is still held by this command"),
-                    Some(LockEvent::Lost) if self.warn => {
-                        is_lost = true;
-                        print_error(&format!("lost the lock {path}, but the command is still running"));
-                    }
-                    Some(LockEvent::Suspended | LockEvent::Lost) | None => {
-                        is_lost = true;
-                        print_error(&format!("another client may hold {path}; stopping the command"));
-                        job.end();
-                    }
-                    Some(_) => {}
-                },
+                    LockEvent::Resumed => errln!("{path} is still held by this command"),
+                    LockEvent::Suspended | LockEvent::Lost => break,
+                    _ => {}
+                }
             }
+            if self.warn {
+                has_outlived_lock = true;
+                print_error(&format!(
+                    "lost the lock {path}, but the command is still running"
+                ));
+                pending::<()>().await;
+            }
+        };
+        match self.job.run(&mut command, None, hold, lost, signals).await {
+            Ok(Ending::Exited(_)) if has_outlived_lock => Ok(Ending::Lost),
+            ending => ending.map_err(|error| cannot_run(&self.command, &error)),
         }
     }
 }

@@ -9,10 +9,10 @@ use otterkeeper_node::recipe::group::GroupMember;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::job::{self, Job, cannot_run, exit_code};
+use super::job::{self, JobOptions, cannot_run};
 use super::lock::{REPLY_TIME, place};
 use super::options::RecipeRemote;
-use crate::cli::console::failure::Failure;
+use crate::cli::console::failure::{FAILED, Failure};
 use crate::cli::console::print::errln;
 use crate::cli::console::signals::{Signals, ended};
 use crate::cli::remote::listing::print_names;
@@ -29,12 +29,15 @@ pub(crate) struct Args {
 enum Verb {
     /// Register a service address while a command runs, or until Ctrl-C.
     ///
-    /// If the session expires, for example because this machine was suspended, the address is registered again. Signals
-    /// are forwarded to the command, and the address stays registered until the command and every process it started
-    /// have exited. Exits with the command's exit code.
+    /// If the session expires, for example because this machine was suspended, the command keeps
+    /// running and the address is registered again. It stays registered until the command and every
+    /// process it started have exited. They are all stopped if a signal ends or suspends this
+    /// process. Exits with the command's exit code.
     Register {
         #[command(flatten)]
         remote: RecipeRemote,
+        #[command(flatten)]
+        job: JobOptions,
         /// Service name (under /services) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
         path: String,
@@ -66,10 +69,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
         Verb::Register {
             remote,
+            job,
             path,
             address,
             command,
-        } => remote.run(async |session| register(session, &path, &address, &command).await),
+        } => remote.run(async |session| register(session, &path, &address, &command, job).await),
         Verb::List { remote, path } => remote.run(async |session| {
             let Some(path) = path else {
                 return print_names(session, "/services").await;
@@ -93,14 +97,15 @@ async fn register(
     path: &str,
     address: &str,
     command: &[OsString],
+    options: JobOptions,
 ) -> Result<(), Failure> {
-    let mut signals = Signals::listen();
+    let mut signals = Signals::listen_to_all();
     let registration = tokio::select! {
         registration = session.client.register(path, address) => registration?,
-        _ = signals.next() => return Err(Failure::Reported(1)),
+        _ = signals.next() => return Err(signals.failure_or(FAILED)),
     };
     errln!("registered {address} for {path}");
-    let outcome = work(session, command, &mut signals).await;
+    let outcome = work(session, command, options, &mut signals).await;
     if let Ok(reply) = timeout(REPLY_TIME, registration.deregister()).await {
         reply?;
     }
@@ -111,6 +116,7 @@ async fn register(
 async fn work(
     session: &mut Session<'_>,
     words: &[OsString],
+    options: JobOptions,
     signals: &mut Signals,
 ) -> Result<(), Failure> {
     if words.is_empty() {
@@ -119,20 +125,11 @@ async fn work(
             outcome = report_events(session) => outcome,
         };
     }
-    let mut job =
-        Job::start(&mut job::command(words)).map_err(|error| cannot_run(words, &error))?;
-    let status = tokio::select! {
-        status = job.ended(signals) => status?,
-        _ = report_events(session) => {
-            // The client is closed, which ends the registration.
-            job.end();
-            job.ended(signals).await?
-        }
-    };
-    match exit_code(status) {
-        0 => Ok(()),
-        code => Err(Failure::Reported(code)),
-    }
+    // Only a client that has closed by itself cannot register again.
+    let closed = async { drop(report_events(session).await) };
+    let mut command = job::command(words);
+    let ending = options.run(&mut command, None, None, closed, signals).await;
+    ending.map_err(|error| cannot_run(words, &error))?.outcome()
 }
 
 /// Reports changes of the connection.

@@ -12,7 +12,7 @@ use tokio::process::Command;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
-use crate::cli::console::signals::LeftToOthers;
+use crate::cli::console::signals::leave_interrupts_to_children;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
 
@@ -108,7 +108,7 @@ impl Draft {
             .arg(format!("{editor} \"$@\""))
             .arg(&editor)
             .arg(&self.file);
-        let _interrupts = LeftToOthers::begin();
+        let _interrupts = leave_interrupts_to_children();
         let ended = command.status().await;
         if !ended.as_ref().is_ok_and(ExitStatus::success) {
             print_error(&format!(

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use tokio::process::Command;
 
 use crate::cli::console::failure::Failure;
-use crate::cli::console::signals::LeftToOthers;
+use crate::cli::console::signals::leave_interrupts_to_children;
 use crate::cli::remote::Session;
 
 /// The names of these commands.
@@ -28,7 +28,7 @@ pub(super) async fn run(session: &Session<'_>, words: &[String]) -> Result<(), F
         // A pipe has the shell's further lines.
         command.stdin(Stdio::null());
     }
-    let _interrupts = LeftToOthers::begin();
+    let _interrupts = leave_interrupts_to_children();
     match command.status().await?.code() {
         Some(0) => Ok(()),
         code => Err(Failure::Reported(

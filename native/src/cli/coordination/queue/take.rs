@@ -1,15 +1,16 @@
 //! `otterkeeper queue take`: claims an entry, runs a command on it, and decides what becomes of it.
 
+use core::future::pending;
 use core::pin::pin;
 use core::time::Duration;
 use std::collections::HashSet;
 use std::ffi::OsString;
-use std::process::{ExitCode, Stdio};
+use std::process::ExitCode;
 
 use otterkeeper_client::EntryGuard;
+use otterkeeper_client::internal::{Lease, lease};
 use otterkeeper_node::request::Error;
 use serde_json::{Value, json};
-use tokio::io::AsyncWriteExt;
 use tokio::time::{sleep, timeout};
 
 use crate::cli::args::payload::in_json;
@@ -17,8 +18,10 @@ use crate::cli::args::time_spans::or_seconds;
 use crate::cli::console::failure::{FAILED, Failure};
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
-use crate::cli::coordination::job::{self, Job, exit_code, not_started};
-use crate::cli::coordination::lock::{NOT_HELD, REPLY_TIME, elapsed, name, overdue, place};
+use crate::cli::coordination::job::{
+    self, Ending, Hold, JobOptions, NOT_HELD, exit_code, not_started,
+};
+use crate::cli::coordination::lock::{REPLY_TIME, elapsed, name, overdue, place};
 use crate::cli::coordination::options::RecipeRemote;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
@@ -42,6 +45,8 @@ pub(super) struct Args {
     /// command must then pass its fencing token to every resource it modifies.
     #[arg(long, requires = "command")]
     warn: bool,
+    #[command(flatten)]
+    job: JobOptions,
     /// Queue name (under /queues) or absolute path.
     #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
     path: String,
@@ -53,16 +58,19 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
     args.remote.run(async |session| {
-        let mut signals = Signals::listen();
+        let mut signals = Signals::listen_to_all();
         let mut entry = claim(session, &args.path, args.wait, &mut signals).await?;
         if args.command.is_empty() {
             let about = json!({ "name": entry.name(), "token": entry.token().to_string() });
             show(session, entry.value(), about)?;
-        } else if let Err(undone) = work(&args.command, args.warn, &mut entry, &mut signals).await {
+            return finish(entry, &mut signals).await;
+        }
+        let lease = (!args.warn).then(|| lease(&session.client));
+        if let Err(undone) = work(&args.command, args.job, lease, &mut entry, &mut signals).await {
             let fate = put_back(entry, args.set_aside && undone.has_failed).await?;
             let program = args.command[0].to_string_lossy();
             print_error(&format!("{program}: {}; the entry {fate}", undone.why));
-            return Err(Failure::Reported(undone.code));
+            return Err(undone.failure);
         }
         finish(entry, &mut signals).await
     })
@@ -135,64 +143,64 @@ pub(super) fn show(session: &Session<'_>, data: &[u8], mut about: Value) -> Resu
 /// Why a job is not done.
 struct Undone {
     why: String,
-    code: u8,
+    failure: Failure,
     /// Whether the command failed by itself, so that the entry may be to blame.
     has_failed: bool,
 }
 
-/// Runs a command with the entry as its input. A lost claim stops it, unless this only `warns`.
+/// Runs a command with the entry as its input. Without a `lease`, a lost claim does not stop it.
 async fn work(
     words: &[OsString],
-    warns: bool,
+    options: JobOptions,
+    lease: Option<Lease>,
     entry: &mut EntryGuard,
     signals: &mut Signals,
 ) -> Result<(), Undone> {
-    let cut_short = |why, code| Undone {
-        why,
-        code,
-        has_failed: false,
-    };
+    const LOST: &str = "may have lost the claim on the entry; another consumer may take it again";
+    const INTERRUPTED: &str = "interrupted before it finished";
     let mut command = job::command(words);
     command
         .env("OTTERKEEPER_TOKEN", entry.token().to_string())
-        .env("OTTERKEEPER_ENTRY", entry.name())
-        .stdin(Stdio::piped());
-    let mut job = Job::start(&mut command)
-        .map_err(|error| cut_short(error.to_string(), not_started(&error)))?;
-    if let Some(mut input) = job.take_input() {
-        let value = entry.value().clone();
-        // The command need not read its input.
-        tokio::spawn(async move { input.write_all(&value).await });
-    }
-    let mut is_stopped = false;
-    let ended = tokio::select! {
-        biased;
-        ended = job.ended(signals) => ended,
-        () = entry.lost() => {
-            print_error("may have lost the claim on the entry; another consumer may take it again");
-            if !warns {
-                is_stopped = true;
-                job.end();
-            }
-            job.ended(signals).await
+        .env("OTTERKEEPER_ENTRY", entry.name());
+    let input = Some(entry.value().clone());
+    let only_warns = lease.is_none();
+    let hold = lease.map(|lease| Hold {
+        lease,
+        loss_message: LOST.into(),
+    });
+    let lost = async {
+        entry.lost().await;
+        if only_warns {
+            print_error(LOST);
+            pending::<()>().await;
         }
     };
-    let status = ended.map_err(|error| cut_short(error.to_string(), FAILED))?;
-    // Many programs exit with 0 when they are asked to stop, so the status comes last.
-    if is_stopped {
-        Err(cut_short("stopped before it finished".into(), NOT_HELD))
-    } else if signals.has_arrived() {
-        let why = "interrupted before it finished";
-        Err(cut_short(why.into(), exit_code(status).max(FAILED)))
-    } else if status.success() {
-        Ok(())
-    } else {
-        Err(Undone {
-            why: status.to_string(),
-            code: exit_code(status),
-            has_failed: true,
-        })
-    }
+    let (why, failure) = match options.run(&mut command, input, hold, lost, signals).await {
+        Err(error) => (error.to_string(), Failure::Reported(not_started(&error))),
+        Ok(Ending::Lost) => (
+            "stopped before it finished".into(),
+            Failure::Reported(NOT_HELD),
+        ),
+        Ok(Ending::Interrupted) => (INTERRUPTED.into(), Failure::Interrupted(libc::SIGINT)),
+        // Many programs exit with 0 when they are asked to stop.
+        Ok(Ending::Exited(status)) if signals.has_arrived() => (
+            INTERRUPTED.into(),
+            Failure::Reported(exit_code(status).max(FAILED)),
+        ),
+        Ok(Ending::Exited(status)) if status.success() => return Ok(()),
+        Ok(Ending::Exited(status)) => {
+            return Err(Undone {
+                why: status.to_string(),
+                failure: Failure::Reported(exit_code(status)),
+                has_failed: true,
+            });
+        }
+    };
+    Err(Undone {
+        why,
+        failure,
+        has_failed: false,
+    })
 }
 
 /// Returns what became of the entry. Without a reply, the claim ends with the session.
@@ -224,5 +232,5 @@ async fn finish(entry: EntryGuard, signals: &mut Signals) -> Result<(), Failure>
     print_error(&format!(
         "{why} before the entry was deleted; another consumer may take it again"
     ));
-    Err(Failure::Reported(1))
+    Err(signals.failure_or(FAILED))
 }

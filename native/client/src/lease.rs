@@ -1,0 +1,43 @@
+//! A session's deadlines, for code that may have been paused and so cannot wait for an event.
+
+use core::sync::atomic::{AtomicU64, Ordering};
+use core::time::Duration;
+use std::sync::Arc;
+
+use crate::platform::steady_time;
+
+/// How long one session is known to last. It does not follow the client into its next session.
+#[derive(Clone, Default, Debug)]
+pub struct Lease(Arc<Deadlines>);
+
+/// Both are values of [`steady_time`].
+#[derive(Default, Debug)]
+struct Deadlines {
+    certain_until: AtomicU64,
+    stop_by: AtomicU64,
+}
+
+impl Lease {
+    /// Whether the session certainly exists, and may still write.
+    #[must_use]
+    pub fn is_certain(&self) -> bool {
+        steady_time() < self.0.certain_until.load(Ordering::Relaxed)
+    }
+
+    /// The time that a holder has left to stop, before its session can expire.
+    #[must_use]
+    pub fn time_to_stop(&self) -> Duration {
+        let stop_by = self.0.stop_by.load(Ordering::Relaxed);
+        Duration::from_micros(stop_by.saturating_sub(steady_time()))
+    }
+
+    pub(crate) fn renew(&self, certain_until: u64, stop_by: u64) {
+        self.0.stop_by.store(stop_by, Ordering::Relaxed);
+        self.0.certain_until.store(certain_until, Ordering::Relaxed);
+    }
+
+    /// Keeps the time to stop, because the znodes of a revoked session stay until it expires.
+    pub(crate) fn end(&self) {
+        self.0.certain_until.store(0, Ordering::Relaxed);
+    }
+}
