@@ -207,12 +207,8 @@ impl Reader {
 
     fn say(&mut self, settings: Settings, out: &mut Out<SettingsEvent>) {
         self.state = Reading::Waiting;
-        // After a move to a server that is behind, the settings may be older than the last ones.
-        let is_news = match &self.said {
-            None => true,
-            Some(said) => *said != settings && (said.zxid <= settings.zxid || !settings.exists),
-        };
-        if is_news {
+        // Servers that are behind refuse the client, so older settings come only from a restore.
+        if self.said.as_ref() != Some(&settings) {
             self.said = Some(settings.clone());
             out.tell(SettingsEvent::Now(settings));
         }
