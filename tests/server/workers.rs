@@ -1,16 +1,19 @@
-//! The Rust client's `work`, against real servers with TLS.
+//! The Rust client's `work` and `lead`, against real servers with TLS.
 
 use core::cell::{Cell, RefCell};
 use core::future::pending;
 use core::sync::atomic::{AtomicUsize, Ordering};
 use core::time::Duration;
+use std::sync::Mutex;
 
 use futures_util::future::join_all;
 use otterkeeper_client::{
-    Acl, Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, Job, WorkOptions,
+    Acl, Client, ClientError, ConnectOptions, CreateMode, Error, ErrorKind, Job, Leadership,
+    WorkOptions,
 };
 use otterkeeper_tests::process::{Cluster, Signal, signal, wait_until_async};
 use tokio::sync::{Barrier, Notify};
+use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use super::guards::{run, wait_for_children};
@@ -97,6 +100,7 @@ fn a_shutdown_lets_the_running_jobs_finish_and_starts_no_more() {
 
 #[test]
 fn a_job_is_cancelled_but_not_set_aside_by_a_lost_claim_an_outage_or_a_late_shutdown() {
+    static GIVEN_BACK: Mutex<Vec<u64>> = Mutex::new(Vec::new());
     let cluster = Cluster::start_secure(1, "");
     run(async {
         let client = connect(&cluster, Duration::from_secs(6)).await;
@@ -122,11 +126,153 @@ fn a_job_is_cancelled_but_not_set_aside_by_a_lost_claim_an_outage_or_a_late_shut
             wait_for("the job starts after the outage", || running.get()).await;
             client.clone().shutdown(Duration::ZERO).await
         };
-        let working = client.work("/q", handler, WorkOptions::new(""));
+        let options =
+            WorkOptions::new("").on_give_back(|job, _| GIVEN_BACK.lock().unwrap().push(job.token));
+        let working = client.work("/q", handler, options);
         assert_eq!(tokio::join!(working, disturb), (Ok(()), false));
+        assert_eq!(*GIVEN_BACK.lock().unwrap(), *tokens.borrow());
         assert!(tokens.borrow().is_sorted_by(|a, b| a < b));
         assert_eq!(operator.get_children("/q/entries").await, Ok(vec![name]));
         assert_eq!(operator.exists("/q/failed").await, Ok(None));
+    });
+}
+
+#[test]
+fn stopped_work_lets_its_jobs_finish_and_leaves_the_client_open() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, LIMIT).await;
+        fill(&client, &["job"; 5]).await;
+        let (started, is_stopped) = (Cell::new(0), Cell::new(false));
+        let handler = async |job| {
+            started.set(started.get() + 1);
+            wait_for("the work is stopped", || is_stopped.get()).await;
+            succeed(job).await
+        };
+        let stop = async {
+            wait_for("all workers have a job", || started.get() == 3).await;
+            is_stopped.set(true);
+        };
+        let options = WorkOptions::new("").concurrency(3);
+        assert_eq!(
+            client.work_until("/q", handler, options, stop).await,
+            Ok(())
+        );
+        assert_eq!(client.get_children("/q/entries").await.unwrap().len(), 2);
+    });
+}
+
+#[test]
+fn a_handler_gives_its_job_back_without_spinning() {
+    static REASONS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, LIMIT).await;
+        fill(&client, &["job"]).await;
+        // Each attempt starts a timer that is shorter than the pause, and so fires before the next.
+        let timers = RefCell::new(Vec::<JoinHandle<()>>::new());
+        let handler = async |job: Job| {
+            let mut timers = timers.borrow_mut();
+            assert!(timers.iter().all(JoinHandle::is_finished));
+            timers.push(tokio::spawn(sleep(Duration::from_millis(500))));
+            let attempt = timers.len();
+            if attempt < 3 {
+                job.give_back();
+            }
+            if attempt == 1 {
+                Err("the database is down")
+            } else {
+                Ok(())
+            }
+        };
+        let options = WorkOptions::new("")
+            .concurrency(2)
+            .on_error(|_, error| panic!("{error}"))
+            .on_give_back(|_, why| REASONS.lock().unwrap().push(why.to_string()));
+        let stop = wait_for("the third attempt", || timers.borrow().len() == 3);
+        assert_eq!(
+            client.work_until("/q", handler, options, stop).await,
+            Ok(())
+        );
+        assert_eq!(
+            *REASONS.lock().unwrap(),
+            ["the database is down", "the handler gave it back"]
+        );
+        assert_eq!(client.get_children("/q/entries").await, Ok(Vec::new()));
+        assert_eq!(client.exists("/q/failed").await, Ok(None));
+    });
+}
+
+#[test]
+fn a_deposed_leader_stops_working_and_comes_back() {
+    static GIVEN_BACK: AtomicUsize = AtomicUsize::new(0);
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, Duration::from_secs(6)).await;
+        let rival = connect(&cluster, LIMIT).await;
+        fill(&client, &["job"]).await;
+        let (terms, running) = (RefCell::new(Vec::<Leadership>::new()), Cell::new(false));
+        let handler = async |_| {
+            assert!(!running.replace(true), "the old job has not ended");
+            let _running = Running(&running);
+            pending::<Result<(), &str>>().await
+        };
+        let work = async |leadership| {
+            terms.borrow_mut().push(leadership);
+            let options = WorkOptions::new("").on_give_back(|_, _| {
+                GIVEN_BACK.fetch_add(1, Ordering::Relaxed);
+            });
+            client.work("/q", &handler, options).await
+        };
+        let disturb = async {
+            wait_for("the leader works", || running.get()).await;
+            let znode = format!("/e/{}", wait_for_children(&rival, "/e", 1).await[0]);
+            let depose = async {
+                wait_for_children(&rival, "/e", 2).await;
+                rival.delete(&znode, None).await.unwrap();
+            };
+            let (successor, ()) = tokio::join!(rival.elect("/e", ""), depose);
+            wait_for_children(&rival, "/e", 2).await;
+            wait_for_children(&rival, "/q/taken", 0).await;
+            assert_eq!(
+                (running.get(), GIVEN_BACK.load(Ordering::Relaxed)),
+                (false, 1)
+            );
+            drop(successor);
+            wait_for("it works again", || running.get()).await;
+
+            signal(cluster.process(0), Signal::STOP);
+            wait_for("it stops during an outage", || !running.get()).await;
+            signal(cluster.process(0), Signal::CONT);
+            wait_for("it works after the outage", || running.get()).await;
+            let terms = terms.borrow().clone();
+            assert!(terms.is_sorted_by(|a, b| a.token() < b.token()));
+            let write =
+                async |term: &Leadership| term.transaction().set("/q", "", None).commit().await;
+            assert!(write(&terms[0]).await.is_err() && write(terms.last().unwrap()).await.is_ok());
+        };
+        tokio::select! {
+            ended = client.lead("/e", "", work) => panic!("{ended:?}"),
+            () = disturb => {}
+        }
+        assert_eq!(rival.lead("/e", "", async |_| 7).await, Ok(7));
+    });
+}
+
+#[test]
+fn a_leader_can_run_in_a_task_of_its_own() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster, LIMIT).await;
+        let (leader, worker) = (client.clone(), client.clone());
+        let leading = tokio::spawn(async move {
+            let work = async move |_| worker.work("/q", succeed, WorkOptions::new("")).await;
+            leader.lead("/e", "", work).await
+        });
+        fill(&client, &["job"]).await;
+        wait_for_children(&client, "/q/entries", 0).await;
+        leading.abort();
+        wait_for_children(&client, "/e", 0).await;
     });
 }
 

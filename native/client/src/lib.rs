@@ -22,7 +22,7 @@
 //! | For | Start with |
 //! |---|---|
 //! | locks | [`Client::lock`], [`Client::try_lock`], [`LockGuard::transaction`] |
-//! | elections | [`Client::elect`], [`Client::leader`], [`Client::watch_leader`] |
+//! | elections | [`Client::lead`], [`Client::elect`], [`Client::leader`], [`Client::watch_leader`] |
 //! | queues | [`Client::enqueue`], [`Client::work`], [`Client::take`], [`Client::shutdown`] |
 //! | groups | [`Client::join`], [`Client::members`] |
 //! | settings | [`Client::settings`], [`Client::update_settings`] |
@@ -75,6 +75,7 @@ mod error;
 mod events;
 #[doc(hidden)]
 pub mod internal;
+mod leadership;
 mod lease;
 mod link;
 mod lock;
@@ -113,6 +114,7 @@ pub use self::dial::resolver::{connect_tcp, resolve};
 pub use self::error::{CLOSED, ConnectError, culprit, explain, why};
 pub use self::error::{ClientError, ErrorKind};
 pub use self::events::{Events, SessionEvent};
+pub use self::leadership::Leadership;
 pub use self::lock::{LockGuard, LockOptions};
 pub use self::observers::{GroupWatch, Leader, LeaderWatch};
 pub use self::options::ConnectOptions;

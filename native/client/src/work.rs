@@ -1,19 +1,27 @@
 //! The loop around [`Client::take`] that a queue's consumer needs.
 
 use core::fmt::{Arguments, Display};
+use core::future::pending;
 use core::panic::AssertUnwindSafe;
+use core::pin::pin;
+use core::sync::atomic::{AtomicBool, Ordering};
+use core::time::Duration;
 use std::io::{self, Write};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use crate::client::Client;
 use crate::error::{CLOSED, ClientError};
 use crate::queue::EntryGuard;
 
 const MOST_WORKERS: usize = 10_000;
+/// A job that its handler gives back stays claimed for this long, so that no worker spins on it.
+const GIVE_BACK_PAUSE: Duration = Duration::from_secs(1);
 
 /// How [`Client::work`] runs jobs.
 #[derive(Clone, Debug)]
@@ -22,6 +30,7 @@ pub struct WorkOptions {
     name: String,
     concurrency: usize,
     on_error: fn(&Job, &dyn Display),
+    on_give_back: fn(&Job, &dyn Display),
 }
 
 impl WorkOptions {
@@ -31,6 +40,7 @@ impl WorkOptions {
             name: name.into(),
             concurrency: 1,
             on_error: |job, error| log(format_args!("{} failed: {error}", job.name)),
+            on_give_back: |job, why| log(format_args!("{} goes back: {why}", job.name)),
         }
     }
 
@@ -45,6 +55,13 @@ impl WorkOptions {
         self.on_error = log;
         self
     }
+
+    /// Sets the function that logs why a job returns to its queue, or may have. The default prints
+    /// to standard error.
+    pub const fn on_give_back(mut self, log: fn(&Job, &dyn Display)) -> Self {
+        self.on_give_back = log;
+        self
+    }
 }
 
 /// A queue entry, as the handler of [`Client::work`] receives it.
@@ -57,7 +74,28 @@ pub struct Job {
     pub value: Bytes,
     /// The fencing token. A later consumer of the same entry gets a higher one.
     pub token: u64,
+    is_given_back: SharedFlag,
 }
+
+impl Job {
+    /// Makes the entry return to the queue a second after the handler ends, whatever its result.
+    /// Use it if the job cannot be done yet, for example because a database is down.
+    pub fn give_back(&self) {
+        self.is_given_back.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Shared by the clones of a job, and ignored when jobs are compared.
+#[derive(Clone, Default, Debug)]
+struct SharedFlag(Arc<AtomicBool>);
+
+impl PartialEq for SharedFlag {
+    fn eq(&self, _other: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for SharedFlag {}
 
 impl Client {
     /// Runs `handler` on a queue's entries until [`Client::shutdown`] or [`Client::close`].
@@ -67,7 +105,8 @@ impl Client {
     /// dropped, the entry returns to the queue, and the work continues once the servers answer.
     ///
     /// All handlers run in the caller's task, so move blocking work to another thread. Dropping
-    /// this future cancels them, and returns their entries to the queue.
+    /// this future cancels them, and returns their entries to the queue. [`Client::work_until`]
+    /// lets them end instead.
     ///
     /// ```no_run
     /// # use otterkeeper_client::{Client, ClientError, Job, WorkOptions};
@@ -89,12 +128,27 @@ impl Client {
         handler: impl AsyncFn(Job) -> Result<(), E>,
         options: WorkOptions,
     ) -> Result<(), ClientError> {
+        self.work_until(path, handler, options, pending()).await
+    }
+
+    /// Like [`Client::work`], but takes no more entries once `stop` completes, and returns when the
+    /// running jobs have ended. The client stays open.
+    ///
+    /// # Errors
+    /// See [`Client::work`].
+    pub async fn work_until<E: Display>(
+        &self,
+        path: &str,
+        handler: impl AsyncFn(Job) -> Result<(), E>,
+        options: WorkOptions,
+        stop: impl Future<Output = ()>,
+    ) -> Result<(), ClientError> {
         if !(1..=MOST_WORKERS).contains(&options.concurrency) {
             return Err(self.bad_arguments(path, "the concurrency must be from 1 to 10,000"));
         }
-        let stop = watch::Sender::new(false);
+        let stopping = watch::Sender::new(false);
         let worker = async || {
-            let mut stopped = stop.subscribe();
+            let mut stopped = stopping.subscribe();
             loop {
                 let entry = tokio::select! {
                     biased;
@@ -106,10 +160,18 @@ impl Client {
         };
         let workers = (0..options.concurrency).map(async |_| {
             let end = worker().await;
-            stop.send_replace(true);
+            stopping.send_replace(true);
             end
         });
-        let ends = join_all(workers).await;
+        let mut workers = pin!(join_all(workers));
+        let ends = tokio::select! {
+            biased;
+            () = stop => {
+                stopping.send_replace(true);
+                workers.await
+            }
+            ends = &mut workers => ends,
+        };
         let mut errors = ends.into_iter().filter_map(Result::err);
         errors.find(|error| *error != CLOSED).map_or(Ok(()), Err)
     }
@@ -125,6 +187,11 @@ async fn run<E: Display>(
         name: entry.name().into(),
         value: entry.value().clone(),
         token: entry.token(),
+        is_given_back: SharedFlag::default(),
+    };
+    let mut report = GiveBackReport {
+        job: &job,
+        log: Some(options.on_give_back),
     };
     // An entry that makes its handler panic would otherwise bring down every consumer in turn.
     let handling = AssertUnwindSafe(async { handler(job.clone()).await }).catch_unwind();
@@ -137,12 +204,54 @@ async fn run<E: Display>(
         () = entry.lost() => None,
         result = handling => Some(result),
     };
-    match result {
-        None => entry.give_back().await,
-        Some(Ok(())) => entry.finish().await.map(drop),
-        Some(Err(error)) => {
+    let Some(result) = result else {
+        report.send(&"its claim may have been lost");
+        return entry.give_back().await;
+    };
+    if job.is_given_back.0.load(Ordering::Relaxed) {
+        report.send(
+            &result
+                .err()
+                .unwrap_or_else(|| "the handler gave it back".into()),
+        );
+        let _ = timeout(GIVE_BACK_PAUSE, entry.lost()).await;
+        return entry.give_back().await;
+    }
+    let is_removed = match result {
+        Ok(()) => entry.finish().await,
+        Err(error) => {
             (options.on_error)(&job, &error);
-            entry.set_aside().await.map(drop)
+            entry.set_aside().await
+        }
+    };
+    match &is_removed {
+        Ok(true) => report.log = None,
+        Ok(false) => report.send(&"its claim was lost before the servers confirmed its result"),
+        Err(error) => report.send(error),
+    }
+    is_removed.map(drop)
+}
+
+/// Reports once that a job goes back, even if its future is dropped.
+struct GiveBackReport<'a> {
+    job: &'a Job,
+    /// `None` once there is nothing left to report.
+    log: Option<fn(&Job, &dyn Display)>,
+}
+
+impl GiveBackReport<'_> {
+    fn send(&mut self, why: &dyn Display) {
+        if let Some(log) = self.log.take() {
+            log(self.job, why);
+        }
+    }
+}
+
+impl Drop for GiveBackReport<'_> {
+    fn drop(&mut self) {
+        // A second panic would abort the process.
+        if !std::thread::panicking() {
+            self.send(&"the work was cancelled");
         }
     }
 }
