@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { test } from "node:test";
+import { describe, test } from "node:test";
 import { brotliCompressSync } from "node:zlib";
 import { app, handover, install, run, secureSettings, stage, start, tool } from "./support.mjs";
 
@@ -11,13 +11,17 @@ await install();
 await import(join(app, "kit.mjs"));
 await import(join(app, "recipes.mjs"));
 await import(join(app, "workers.mjs"));
+await import(join(app, "rejoin.mjs"));
 
+const GUIDE = "docs/getting-started.md";
 const secure = await secureSettings();
 const node = process.execPath;
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
 const blocks = (page, language) =>
   Array.from(read(page).matchAll(new RegExp("```" + language + "\n(.*?)```", "gs")), (it) => it[1]);
 const save = (name, text) => (writeFileSync(join(app, name), text), name);
+
+const isMasterSample = (sample) => sample.includes("rejoin: true");
 
 function staged(name, body, settings) {
   test(name, { timeout: 180_000 }, async (context) => {
@@ -97,9 +101,13 @@ staged(
 );
 
 test("it has strict types, bundles without setup, and stays within 150 kB", async () => {
+  save("first.ts", blocks(GUIDE, "js")[0]);
+  // As in Node's own declarations.
+  save("process.d.ts", "declare const process: { env: Record<string, string | undefined> };");
   await run(node, [
     join(tool("TYPESCRIPT"), "bin/tsc"),
-    ..."--strict --noEmit --module nodenext --target es2022 types.ts".split(" "),
+    ..."--strict --noEmit --module nodenext --target es2022".split(" "),
+    ...["types.ts", "first.ts", "process.d.ts"],
   ]);
   const { stdout } = await run(tool("ESBUILD"), ["--bundle", "--format=esm", "scenarios.mjs"]);
   assert.ok(brotliCompressSync(stdout).length <= 150_000);
@@ -142,6 +150,8 @@ test("the programs of earlier releases compile and run", async () => {
 
 staged("the manual's samples run", async (stage) => {
   for (const [index, sample] of blocks("docs/javascript.md", "js").entries()) {
+    // It never ends, and has a test of its own.
+    if (isMasterSample(sample)) continue;
     const whole = sample.includes("import ")
       ? sample
       : `import { connect } from "otterkeeper";
@@ -171,7 +181,18 @@ staged(
   { OTTERKEEPER_CONFIG: secure, OTTERKEEPER_REQUESTS_PER_SECOND: "40" },
 );
 
-const GUIDE = "docs/getting-started.md";
+describe("workers that wait for a session to expire", { concurrency: true }, () => {
+  staged("only the manual's master works, through a killed leader and a frozen master", async (stage) => {
+    const { failOver } = await import(join(app, "masters.mjs"));
+    const sample = blocks("docs/javascript.md", "js").find(isMasterSample);
+    assert.ok(sample.trim().split("\n").length <= 10);
+    await failOver(stage, sample, (program) => start(node, [save("master.mjs", program)], {}, "ignore"));
+  });
+
+  staged("a job that blocks the event loop is finished, or reported if it goes back", async (stage) => {
+    await run(node, ["blocking.mjs", stage.addresses.http.join(), tool("BIN")]);
+  });
+});
 
 for (const [language, program] of [
   ["js", node],

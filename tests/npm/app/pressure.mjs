@@ -41,10 +41,20 @@ export async function underPressure({ addresses, dev }, startWorker) {
     });
   // Plain calls use up the allowance that the worker shares with them.
   const flood = () => Promise.all(times(100, () => isRefused(client.exists("/"), "THROTTLED_OP")));
+  const whileFlooding = async (call) => {
+    let hasEnded = false;
+    const flooding = async () => {
+      while (!hasEnded) await flood();
+    };
+    const limit = client.clock.sleep(500).then(() => (hasEnded = true));
+    await Promise.all([flooding(), call(), limit]);
+  };
   const disturb = async () => {
     for (const done of [JOBS / 6, JOBS / 3, JOBS / 2]) {
       await until(() => saved.length >= done);
       await until(async () => (await flood()).includes(true));
+      // A new client of the same identity shares that allowance too.
+      await whileFlooding(() => connect(options).then((other) => other.close()));
       if (done === JOBS / 3) await dev("kill", "leader").then(() => (hasKilled = true));
     }
     await until(() => saved.length >= JOBS);

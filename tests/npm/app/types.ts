@@ -12,5 +12,10 @@ export const leader: number = await simulate((cluster) => cluster.killLeader());
 // @ts-expect-error: there is no such mode.
 await client.create("/a", "", { mode: "temporary" });
 await client.work("/q", (job) => job.text.length, { concurrency: 2, onError: (_, job) => job.name });
+await client.elect("/e", ({ signal }) => client.work("/q", (job) => job.giveBack(), { signal }), {
+  rejoin: true,
+});
+// @ts-expect-error: only elections and groups rejoin.
+await client.lock("/a", () => {}, { rejoin: true });
 // @ts-expect-error: a job has no attempts.
 await client.work("/q", (job) => job.attempts);

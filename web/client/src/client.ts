@@ -16,17 +16,19 @@ import {
 import { Producers } from "./producers.js";
 import { Queues } from "./queues.js";
 import { BUSY, type Start, first, follow, hold, write } from "./recipes.js";
+import { repeatAfterLoss } from "./rejoin.js";
 import { clockOf } from "./runtime.js";
 import { type Session, requirePath } from "./session.js";
 import type {
   Abortable,
   Acl,
   Attempt,
+  ClaimedJob,
   Config,
   Credentials,
   Data,
-  Hold,
-  Job,
+  ElectOptions,
+  JoinOptions,
   Leader,
   LockHold,
   LockOptions,
@@ -40,6 +42,7 @@ import type {
   TimeoutClock,
   WaitOptions,
   WatchEvent,
+  Work,
   WorkOptions,
   WriteOptions,
   Znode,
@@ -50,8 +53,6 @@ import { Watches } from "./watches.js";
 import { runWorkers } from "./workers.js";
 
 const CLOSE_LIMIT = 3000;
-
-type Work<T, Given = Hold> = (hold: Given) => T | Promise<T>;
 
 function toLeader(update: Update): Leader | undefined | false {
   if (update.type !== "members") return false;
@@ -289,8 +290,7 @@ export class Client {
       this.#recipe(path, { Lock: { name, shared, temporary, waits } }),
       (held, { name: znode }) =>
         work({ ...held, znode, transaction: (ops) => this.#fenced(path, znode, ops) }),
-      signal,
-      [waitSignal],
+      { signal, waitSignals: [waitSignal] },
     );
   }
 
@@ -310,8 +310,11 @@ export class Client {
   }
 
   /** Stands for election, and leads while `work` runs. The leader is whoever holds the lock. */
-  async elect<T>(path: string, work: Work<T, LockHold>, options: WaitOptions = {}): Promise<T> {
-    return this.lock(path, work, known(options, "name signal waitSignal"));
+  async elect<T>(path: string, work: Work<T, LockHold>, options: ElectOptions = {}): Promise<T> {
+    const { rejoin, name, signal, waitSignal } = known(options, "name rejoin signal waitSignal");
+    const attempt = (work: Work<T, LockHold>): Promise<T> =>
+      this.lock(path, work, { name, signal, waitSignal });
+    return rejoin ? repeatAfterLoss(path, attempt, work, [signal, waitSignal]) : attempt(work);
   }
 
   /** Returns the leader of an election, if it has one. */
@@ -325,9 +328,12 @@ export class Client {
   }
 
   /** Is a member of a group while `work` runs. The other members can read `data`. */
-  async join<T>(path: string, data: Data, work: Work<T>, options?: Abortable): Promise<T> {
+  async join<T>(path: string, data: Data, work: Work<T>, options?: JoinOptions): Promise<T> {
+    const signal = signalOf(options, "rejoin signal");
     const start = this.#recipe(path, { Join: { data: toBytes(data) } });
-    return hold(this.#session, path, start, (held) => work(held), signalOf(options));
+    const attempt = (work: Work<T>): Promise<T> =>
+      hold(this.#session, path, start, (held) => work(held), { signal });
+    return options?.rejoin ? repeatAfterLoss(path, attempt, work, [signal]) : attempt(work);
   }
 
   /** Yields the members of a group, at first and after changes. */
@@ -349,17 +355,23 @@ export class Client {
   }
 
   /** Waits for a queue's first entry. It is deleted if `work` succeeds, and put back otherwise. */
-  async take<T>(path: string, work: Work<T, Job>, options: WaitOptions = {}): Promise<T> {
-    return this.#queues.take(path, work, known(options, "name signal waitSignal"));
+  async take<T>(path: string, work: Work<T, ClaimedJob>, options: WaitOptions = {}): Promise<T> {
+    return this.#queues.take(path, (job) => work(job), known(options, "name signal waitSignal"));
   }
 
   /**
-   * Runs `handler` on a queue's entries until `shutdown()` or `close()`. An entry is deleted if the
-   * handler returns and set aside if it throws, but goes back if `job.signal` has aborted by then.
+   * Runs `handler` on a queue's entries until a signal, `shutdown()` or `close()` stops it, and
+   * resolves when the running jobs have ended. An entry is deleted if the handler returns and set
+   * aside if it throws, but goes back if `job.signal` has aborted by then.
    * Rejects, after the running jobs, if the servers refuse a request or the client fails.
    */
-  async work(path: string, handler: Work<unknown, Job>, options: WorkOptions = {}): Promise<void> {
-    return runWorkers(this.#queues, path, handler, known(options, "concurrency name onError"));
+  async work(
+    path: string,
+    handler: Work<unknown, ClaimedJob>,
+    options: WorkOptions = {},
+  ): Promise<void> {
+    known(options, "concurrency name signal waitSignal onError onGiveBack");
+    return runWorkers(this.#queues, path, handler, options);
   }
 
   /** Yields a consistent snapshot of a configuration, at first and after changes. */

@@ -70,6 +70,7 @@ const TYPES: Record<string, string> = {
   name: "string",
   version: "number",
   shared: "boolean",
+  rejoin: "boolean",
   temporary: "boolean",
   sequential: "boolean",
   recursive: "boolean",
@@ -188,10 +189,10 @@ export function known<T extends object>(options: T, names: string): T {
   return options;
 }
 
-/** For calls whose only option is `signal`. */
-export function signalOf(options: Abortable = {}): AbortSignal | undefined {
+/** Checks the options of a call, by default one whose only option is `signal`. */
+export function signalOf(options: Abortable = {}, names = "signal"): AbortSignal | undefined {
   // Released programs may pass the hold of a callback, which is an `Abortable` too.
-  return ("isHeld" in Object(options) ? options : known(options, "signal")).signal;
+  return ("isHeld" in Object(options) ? options : known(options, names)).signal;
 }
 
 export function integer(name: string, value: number, min: number, max = 2 ** 31 - 1): number {

@@ -1,14 +1,21 @@
 // Runs one dispatcher in the engine for each queue that has workers.
 
 import { ConnectionError } from "./errors.js";
-import { Bytes } from "./messages.js";
+import { Bytes, type Verdict } from "./messages.js";
 import { type Start, hold } from "./recipes.js";
 import { type Session, requirePath } from "./session.js";
-import type { Job, WaitOptions } from "./types.js";
+import type { ClaimedJob, WaitOptions } from "./types.js";
 import type { Watches } from "./watches.js";
 
 /** How long the listing and the watch outlive the last worker, who usually comes right back. */
 const LINGER = 1000;
+
+/** What has been decided about a job so far. */
+export interface Claim {
+  verdict?: Verdict;
+  /** Settles when the verdict has been carried out, or has failed. */
+  settled?: Promise<void>;
+}
 
 interface Queue {
   id: number;
@@ -36,7 +43,7 @@ export class Queues {
 
   async take<T>(
     path: string,
-    work: (job: Job) => T | Promise<T>,
+    work: (job: ClaimedJob, claim: Claim) => T | Promise<T>,
     options: WaitOptions,
   ): Promise<T> {
     requirePath(path);
@@ -46,16 +53,22 @@ export class Queues {
       this.session,
       path,
       this.#worker(path, options.name ?? ""),
-      (held, { data, name }, settle) =>
-        work(
-          Object.assign(new Bytes(data), held, {
-            name,
-            finish: () => settle("finish"),
-            setAside: () => settle("setAside"),
-          }),
-        ),
-      options.signal,
-      [options.waitSignal, wait.signal],
+      (held, { data, name }, settle) => {
+        const claim: Claim = {};
+        const decide = (verdict: Verdict) => (): Promise<void> => {
+          const settled = settle(verdict);
+          if (!claim.verdict) Object.assign(claim, { verdict, settled });
+          return settled;
+        };
+        const job = Object.assign(new Bytes(data), held, {
+          name,
+          finish: decide("finish"),
+          setAside: decide("setAside"),
+          giveBack: decide("giveBack"),
+        });
+        return work(job, claim);
+      },
+      { signal: options.signal, waitSignals: [options.waitSignal, wait.signal], isJob: true },
     );
     this.#calls.set(wait, call);
     try {

@@ -2,11 +2,14 @@
 
 import { LostError, OutcomeUnknownError, traced } from "./errors.js";
 import { type Held, type Update, type Verdict, toError } from "./messages.js";
+import { clockOf } from "./runtime.js";
 import type { Listener, Session } from "./session.js";
 import type { Hold, Subscription } from "./types.js";
 import { Stream, abortable, onAbort } from "./waiting.js";
 
 const UNCERTAIN = "the session may have expired";
+/** A job that is given back stays claimed for this long, so that no worker spins on it. */
+const GIVE_BACK_PAUSE = 1000;
 
 /** Starts a recipe, and returns the function that releases it. */
 export type Start = (listener: Listener) => (verdict: Verdict) => void;
@@ -16,17 +19,22 @@ type Settle = (verdict: Verdict) => Promise<void>;
 /** What `hold` throws if a recipe that does not wait ends without holding anything. */
 export const BUSY = Symbol("busy");
 
-/**
- * Runs `work` while a recipe holds something, and releases that on every path. `outer` aborts the
- * wait or the work, and `waits` only the wait.
- */
+interface Conditions {
+  /** Aborts the wait or the work. */
+  signal?: AbortSignal;
+  /** These abort only the wait. */
+  waitSignals?: (AbortSignal | undefined)[];
+  /** A job's receipt makes it safe to finish late, so the clock has no say once it is done. */
+  isJob?: boolean;
+}
+
+/** Runs `work` while a recipe holds something, and releases that on every path. */
 export async function hold<T>(
   session: Session,
   path: string,
   start: Start,
   work: (hold: Hold, held: Held, settle: Settle) => T | Promise<T>,
-  outer?: AbortSignal,
-  waits: (AbortSignal | undefined)[] = [],
+  { signal: outer, waitSignals = [], isJob = false }: Conditions,
 ): Promise<T> {
   const controller = new AbortController();
   const { signal } = controller;
@@ -52,7 +60,8 @@ export async function hold<T>(
 
   const cleanups = [onAbort(outer, abort)];
   try {
-    for (const wait of waits) cleanups.push(onAbort(wait, (reason) => hasWorked || abort(reason)));
+    for (const wait of waitSignals)
+      cleanups.push(onAbort(wait, (reason) => hasWorked || abort(reason)));
     cleanups.push(
       session.listen((notice) => {
         if (notice.type === "closed") controller.abort(notice.error);
@@ -69,16 +78,25 @@ export async function hold<T>(
       hasEnded = update.type === "ended";
       wake();
     });
+    const giveBack = async (): Promise<void> => {
+      await Promise.allSettled([clockOf(session.runtime).sleep(GIVE_BACK_PAUSE, { signal })]);
+      stop("giveBack");
+      // The entry also goes back if no server ever hears of this.
+      await until(() => hasEnded || !session.isCertain());
+    };
+    const remove = async (verdict: Verdict): Promise<void> => {
+      stop(verdict);
+      await until(() => hasEnded);
+      if (isConfirmed) return;
+      throw failure ?? new OutcomeUnknownError(`${path}: ${session.closed?.message}`);
+    };
     let settled: Promise<void> | undefined;
     const settle: Settle = (verdict) => {
-      if (settled) return Promise.reject(new TypeError("the job is already finished or set aside"));
+      if (settled)
+        return Promise.reject(new TypeError("the job is already finished, set aside or given back"));
       if (!isWorking) return Promise.reject(new LostError(path, "it was released"));
       isWorking = false;
-      stop(verdict);
-      settled = until(() => hasEnded).then(() => {
-        if (isConfirmed) return;
-        throw failure ?? new OutcomeUnknownError(`${path}: ${session.closed?.message}`);
-      });
+      settled = verdict === "giveBack" ? giveBack() : remove(verdict);
       // If the work does not await it, this call reports its failure.
       settled.catch(() => {});
       return settled;
@@ -102,15 +120,17 @@ export async function hold<T>(
       session.working.add(working);
       result = await working.finally(() => session.working.delete(working));
       if (settled) return await settled.then(() => result);
-      isDone = isHeld();
+      isDone = isJob ? !signal.aborted : isHeld();
     } catch (error) {
       // Node's own functions wrap the signal's reason in an `AbortError`.
       throw signal.aborted && (error as Error)?.cause === signal.reason ? signal.reason : error;
     } finally {
       isWorking = false;
+      // After work that has blocked for long, only the servers know whether the claim has lasted.
+      const isLate = isDone && isJob && !session.isCertain();
       stop(isDone ? "finish" : "giveBack");
-      // Without a server, the engine completes the release later.
-      await until(() => hasEnded || !hasWorked || !session.isCertain());
+      // Otherwise, without a server, the engine completes the release later.
+      await until(() => hasEnded || !hasWorked || (isLate ? signal.aborted : !session.isCertain()));
     }
     // A cancellation or a `close()` that comes during the release takes nothing from the work.
     if (!isDone || (signal.reason !== outer?.reason && signal.reason !== session.closed))

@@ -102,6 +102,9 @@ export interface Hold {
   readonly isHeld: () => boolean;
 }
 
+/** The callback that runs during a hold. */
+export type Work<T, Given = Hold> = (hold: Given) => T | Promise<T>;
+
 /** A lock or a leadership. */
 export interface LockHold extends Hold {
   /** The holder's znode, which exists for as long as it holds the lock. */
@@ -118,6 +121,12 @@ export interface Job extends Hold, Value {
   readonly finish: () => Promise<void>;
   /** Moves the entry to the queue `failed` under its own, so that it blocks no other job. */
   readonly setAside: () => Promise<void>;
+}
+
+/** A job as `take` and `work` pass it. */
+export interface ClaimedJob extends Job {
+  /** Returns the entry to its queue after a second, for a job that cannot be done yet. */
+  readonly giveBack: () => Promise<void>;
 }
 
 export interface HoldOptions {
@@ -139,13 +148,26 @@ export interface LockOptions extends WaitOptions {
   temporary?: boolean;
 }
 
+export interface JoinOptions extends Abortable {
+  /** After a loss, waits for the callback to end, joins again, and calls it anew. */
+  rejoin?: boolean;
+}
+
+export interface ElectOptions extends WaitOptions, JoinOptions {}
+
 export interface WorkOptions {
+  /** Stops the work, and aborts the signals of the running jobs. */
+  signal?: AbortSignal;
+  /** Stops the work, but lets the running jobs end. */
+  waitSignal?: AbortSignal;
   /** How many jobs run at a time: 1 by default, and at most 10,000. */
   concurrency?: number;
   /** Tells operators who the worker is. */
   name?: string;
   /** Receives the error of a job that failed by itself. By default, it goes to `console.error`. */
-  onError?: (error: unknown, job: Job) => unknown;
+  onError?: (error: unknown, job: ClaimedJob) => unknown;
+  /** Receives each job that goes back into the queue, or may have. By default, it is logged too. */
+  onGiveBack?: (reason: unknown, job: Job) => unknown;
 }
 
 /** The result of `tryLock`. */

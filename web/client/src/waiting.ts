@@ -2,15 +2,27 @@
 
 import type { Subscription } from "./types.js";
 
+/** All calls share one event listener per signal, because Node warns of more than ten. */
+const listeners = new WeakMap<AbortSignal, Set<() => void>>();
+
+function notifyAll(this: AbortSignal): void {
+  for (const notify of listeners.get(this) ?? []) notify();
+}
+
 /** Calls `listener` when the signal aborts. Returns a function that stops listening. */
 export function onAbort(
   signal: AbortSignal | undefined,
   listener: (reason: unknown) => void,
 ): () => void {
-  signal?.throwIfAborted();
-  const notify = (): void => listener(signal?.reason);
-  signal?.addEventListener("abort", notify, { once: true });
-  return () => signal?.removeEventListener("abort", notify);
+  if (!signal) return () => {};
+  signal.throwIfAborted();
+  const notify = (): void => listener(signal.reason);
+  const all = listeners.get(signal) ?? new Set();
+  if (all.size === 0) signal.addEventListener("abort", notifyAll, { once: true });
+  listeners.set(signal, all.add(notify));
+  return () => {
+    if (all.delete(notify) && all.size === 0) signal.removeEventListener("abort", notifyAll);
+  };
 }
 
 export function abortable<T>(promise: Promise<T>, signal?: AbortSignal): Promise<T> {

@@ -8,6 +8,8 @@ import { Stream, abortable } from "./waiting.js";
 
 /** Beyond this many unread events, an overflow replaces them. */
 const UNREAD = 100_000;
+/** The pause before a throttled attempt to restore a watch is repeated. */
+const THROTTLED_PAUSE = 250;
 
 type Mode = "Persistent" | "Recursive";
 
@@ -69,6 +71,8 @@ export class Watches {
         (error) => {
           const code = error instanceof OtterkeeperError && error.code;
           if (code === "OUTCOME_UNKNOWN" && isOpen) restore();
+          else if (code === "THROTTLED_OP")
+            this.session.runtime.after(THROTTLED_PAUSE, () => isOpen && restore());
           else if (code !== "SESSION_EXPIRED") stream.fail(error);
         },
       );

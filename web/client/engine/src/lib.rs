@@ -260,9 +260,9 @@ impl Engine {
         if bytes > self.request_bytes {
             return self.refuse_too_large(id, caller, bytes);
         }
-        // Only the library removes watches, and it must not leave one behind.
+        // Only the library sends these: it must neither leave a watch behind nor fail to connect.
         let is_retried = matches!(caller, Caller::Recipe(..))
-            || matches!(request, Request::RemoveWatches { .. });
+            || matches!(request, Request::RemoveWatches { .. } | Request::WhoAmI);
         self.callers.insert(id, caller);
         if is_retried {
             let mut outputs = Vec::new();
