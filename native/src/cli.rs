@@ -22,11 +22,12 @@ use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use self::access::{acl, quota};
 use self::args::misused;
+use self::args::payload::StandardInput;
 use self::args::secrets::hide_secrets;
 use self::cluster::{admin, dev, doctor, flight, recover, serve, zk_server};
 use self::console::print::{self, outln, output_error};
 use self::console::terminal::print_error;
-use self::coordination::{elect, group, lock, queue, service, settings};
+use self::coordination::{elect, group, leader, lock, queue, service, settings};
 use self::data::watch;
 use self::help::with_help;
 use self::migration::{backup, import_zookeeper, mirror, restore};
@@ -60,6 +61,7 @@ enum Command {
     Watch(watch::Args),
     Lock(lock::Args),
     Elect(elect::Args),
+    Leader(leader::Args),
     Queue(queue::Args),
     Group(group::Args),
     #[command(hide = true)]
@@ -118,7 +120,8 @@ pub fn main() -> ExitCode {
         Command::Verb(online) => {
             let Online { mut remote, verb } = *online;
             remote.may_read_old = verb.only_reads();
-            remote.run(async |session| verb.run(session).await)
+            let verb = verb.prepare(StandardInput::Data);
+            remote.run_with(verb, async |session, verb| verb.run(session).await)
         }
         Command::Shell(args) => shell::run(args),
         Command::Watch(args) => watch::run(args),
@@ -126,6 +129,7 @@ pub fn main() -> ExitCode {
         Command::Quota(args) => quota::run(args),
         Command::Lock(args) => lock::run(args),
         Command::Elect(args) => elect::run(args),
+        Command::Leader(args) => leader::run(args),
         Command::Queue(args) => queue::run(args),
         Command::Group(args) => group::run(args),
         Command::Members(args) => group::members(args),

@@ -301,3 +301,87 @@ fn a_failing_entry_is_set_aside() {
     assert_eq!(queue(&["take", "jobs"]).1, "good");
     assert_eq!(queue(&["take", "jobs/failed"]).1, "bad");
 }
+
+#[test]
+fn a_settings_watcher_runs_its_command_once_per_update_and_follows_a_restore() {
+    let mut cluster = Cluster::start(1);
+    let server = &cluster.servers();
+    let backup = &cluster.folder().join("backup").display().to_string();
+    let set = |values: &[&str]| run(server, 2, &[&["settings", "set", "mail"], values].concat());
+    let watch = [
+        "settings",
+        "watch",
+        "--server",
+        server,
+        "mail",
+        "--",
+        "sh",
+        "-c",
+        "echo $(cat)",
+    ];
+    let watcher = Background::start(&watch);
+    assert_eq!(watcher.says(), "version 0");
+    set(&["a=1", "b=1", "c=1"]);
+    assert_eq!(watcher.says(), "version 1 a=1 b=1 c=1");
+    assert_eq!(run(server, 1, &["backup", backup]).0, Some(0));
+    set(&["a=2", "b=2", "c=2"]);
+    assert_eq!(watcher.says(), "version 2 a=2 b=2 c=2");
+
+    cluster.kill(0);
+    cluster.wipe(0, false);
+    let data = format!("--data={}", cluster.data(0).display());
+    assert!(
+        otterkeeper(&["restore", backup, "--id=1", &data])
+            .status
+            .success()
+    );
+    cluster.run(0);
+    assert_eq!(watcher.says(), "version 1 a=1 b=1 c=1");
+    run(server, 1, &["set", "/config/mail/a", "edited"]);
+    assert_eq!(watcher.says(), "version 1 a=edited b=1 c=1");
+}
+
+#[test]
+fn an_elections_leader_is_shown_and_followed() {
+    let cluster = Cluster::start(1);
+    let server = &cluster.servers();
+    assert_eq!(
+        run(server, 1, &["leader", "mail"]),
+        (Some(1), String::new())
+    );
+    let follower = Background::start(&["leader", "--follow", "--server", server, "mail"]);
+    assert_eq!(follower.says(), "-- no leader");
+    let command = ["sh", "-c", "echo $OTTERKEEPER_TOKEN; exec sleep 600"];
+    let elect = ["elect", "--server", server, "mail", "--"];
+    let leader = Background::start(&[&elect[..], &command].concat());
+    let (token, shown) = (leader.says(), follower.says());
+    assert!(shown.starts_with(&format!("{token} ")), "{shown}");
+    assert!(
+        shown.ends_with(&format!("-{}", leader.child.id())),
+        "{shown}"
+    );
+    assert_eq!(run(server, 1, &["leader", "mail"]), (Some(0), shown));
+    leader.end();
+    assert_eq!(follower.says(), "-- no leader");
+}
+
+#[test]
+fn a_command_runs_as_a_member_of_a_group() {
+    let cluster = Cluster::start(1);
+    let server = &cluster.servers();
+    let list = [
+        binary().to_str().expect("text"),
+        "group",
+        "list",
+        "--server",
+        server,
+        "mail",
+    ];
+    let (code, members) = run(
+        server,
+        2,
+        &[&["group", "join", "mail", "here", "--"], &list[..]].concat(),
+    );
+    assert!(code == Some(0) && members.ends_with(" here"), "{members}");
+    assert_eq!(run(server, 2, &["group", "list", "mail"]).1, "");
+}

@@ -1,8 +1,10 @@
-//! `otterkeeper watch` outlives its session.
+//! `otterkeeper watch` outlives its session, and a rate limit.
 
 use std::process::Command;
 
-use otterkeeper_tests::process::{Cluster, Process, Signal, binary, metric, signal, wait_until};
+use otterkeeper_tests::process::{
+    Cluster, Process, Signal, binary, feed, metric, signal, wait_until,
+};
 
 use crate::server::lifecycle::run;
 
@@ -50,4 +52,36 @@ fn a_gap_in_the_history_runs_the_command() {
         cluster.wait(0);
     });
     assert!(log.contains("events at /app were missed"), "{log}");
+}
+
+#[test]
+fn a_rate_limit_delays_the_data_of_a_burst() {
+    const CHANGES: usize = 30;
+    let cluster = Cluster::start_with(1, &["--requests-per-second=10"]);
+    let server = cluster.servers();
+    let mut command = Command::new(binary());
+    command.args([
+        "watch",
+        "-r",
+        "--data",
+        "/",
+        "--server",
+        &server,
+        "-n",
+        &CHANGES.to_string(),
+    ]);
+    let mut watcher = Process::logged("watch", &mut command);
+    wait_until(
+        "it watches",
+        || watcher.log(),
+        |log| log.contains("watching /"),
+    );
+    let burst = String::from_iter((0..CHANGES).map(|number| format!("create /{number} otter\n")));
+    wait_until(
+        "the burst",
+        || feed(&server, &["multi"], burst.as_bytes()).0,
+        |code| *code == Some(0),
+    );
+    assert!(watcher.ends().success());
+    assert_eq!(watcher.log().matches("\notter\n").count(), CHANGES);
 }

@@ -11,7 +11,7 @@ use crate::base::time::Time;
 use crate::client::{Client, Output};
 use crate::recipe::Out;
 pub use crate::recipe::dispatcher::{
-    Dispatcher, JobEvent, Verdict, is_receipt, no_room_for_claims,
+    Dispatcher, JobEvent, Retry, RetryEvent, Verdict, is_receipt, no_room_for_claims,
 };
 pub use crate::recipe::leader::{LeaderEvent, LeaderWatcher};
 use crate::recipe::queue::{Producer, ProducerEvent};

@@ -3,7 +3,7 @@
 pub use otterkeeper_protocol::client::internal::{
     Assembler, EARLY_PING, EMPTY_PART, PART_BYTES, expect_slow_replies, part_arrived, split,
 };
-pub use otterkeeper_protocol::internal::first_failure;
+pub use otterkeeper_protocol::internal::{Retry, RetryEvent, first_failure};
 
 use crate::client::Client;
 use crate::error::ClientError;

@@ -2,7 +2,9 @@
 
 pub(crate) mod elect;
 pub(crate) mod group;
-pub(crate) mod job;
+pub(crate) mod hook;
+mod job;
+pub(crate) mod leader;
 pub(crate) mod lock;
 mod options;
 pub(crate) mod queue;

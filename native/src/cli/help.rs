@@ -33,7 +33,9 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ),
     (
         "Coordination",
-        &["lock", "elect", "queue", "group", "service", "settings"],
+        &[
+            "lock", "elect", "leader", "queue", "group", "service", "settings",
+        ],
     ),
     (
         "Access and quotas",

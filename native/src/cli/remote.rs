@@ -123,6 +123,19 @@ impl Remote {
         })
     }
 
+    /// Like `run`, for a command that has read its input first. Reading it in `work` would block
+    /// the only thread, and let the session expire.
+    pub(crate) fn run_with<T>(
+        self,
+        input: Result<T, Failure>,
+        work: impl AsyncFnOnce(&mut Session, T) -> Result<(), Failure>,
+    ) -> anyhow::Result<ExitCode> {
+        match input {
+            Ok(input) => self.run(async |session| work(session, input).await),
+            Err(failure) => Ok(self.report(&failure)),
+        }
+    }
+
     /// Whether the output is JSON, in whichever form.
     const fn is_json(&self) -> bool {
         self.json || self.format.is_some()

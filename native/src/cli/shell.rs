@@ -11,9 +11,11 @@ use clap::{CommandFactory, Parser};
 use otterkeeper_client::SessionEvent;
 use otterkeeper_node::base::words::split;
 use otterkeeper_node::request::{Request, WatchKind, WatchMode};
+use tokio::task::spawn_blocking;
 
 use self::line_reader::{Terminal, Typed};
 use super::args::misused::in_a_line;
+use super::args::payload::StandardInput;
 use super::args::values::{server, znode};
 use super::console::failure::Failure;
 use super::console::print::errln;
@@ -37,7 +39,7 @@ pub(crate) struct Args {
     subcommand_required = true,
     override_usage = "COMMAND [FLAGS] [PATH] ...; run `help COMMAND` for details",
     after_help = "These commands work as on the command line, each in its own session: acl, cluster, doctor, elect, group, \
-                  lock, queue, quota, service, settings, watch."
+                  leader, lock, queue, quota, service, settings, watch."
 )]
 enum ShellCommand {
     #[command(flatten)]
@@ -158,7 +160,8 @@ struct Shell {
 impl Shell {
     /// Runs a line. Returns true if the shell should end.
     async fn line(&mut self, session: &mut Session<'_>, line: &str) -> bool {
-        let line = line.trim();
+        // A script may start with a byte-order mark.
+        let line = line.trim_start_matches('\u{feff}').trim();
         if line.is_empty() || line.starts_with('#') {
             return false;
         }
@@ -216,7 +219,10 @@ impl Shell {
                 let what = "the session is closed; run `connect` to open a new one";
                 Err(Failure::Usage(what.into()))
             }
-            ShellCommand::Verb(verb) => verb.run(session).await,
+            ShellCommand::Verb(verb) => {
+                let reading = spawn_blocking(|| verb.prepare(StandardInput::Commands));
+                reading.await.map_err(io::Error::from)??.run(session).await
+            }
             ShellCommand::Addauth { scheme, auth } => {
                 let request = Request::Auth {
                     scheme: scheme.clone(),

@@ -5,6 +5,7 @@ use clap::builder::{Resettable, StyledStr};
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 
 use super::access::{ephemerals, get_acl, quota, set_acl, whoami};
+use super::args::payload::StandardInput;
 use super::cluster::{config, reconfig};
 use super::console::failure::Failure;
 use super::data::{create, delete, edit, explain, get, ls, multi, set, stat, tree};
@@ -71,8 +72,23 @@ impl Verb {
         )
     }
 
-    /// Runs the verb and prints its results.
-    pub(crate) async fn run(self, session: &mut Session<'_>) -> Result<(), Failure> {
+    /// Reads the verb's files and standard input. That can block for longer than a session lasts,
+    /// so it must not happen on the thread of one.
+    pub(crate) fn prepare(mut self, input: StandardInput) -> Result<Prepared, Failure> {
+        match &mut self {
+            Self::Set(args) => args.source.read(input)?,
+            Self::Put(args) => args.source.read(input)?,
+            Self::Create(args) => args.source.read(input)?,
+            Self::Diff(args) => args.read_input(input)?,
+            Self::Reconfig(args) => args.read_input(input)?,
+            Self::Multi(args) => args.read_input(input)?,
+            Self::Import(args) => args.read_input(input)?,
+            _ => {}
+        }
+        Ok(Prepared(self))
+    }
+
+    async fn run(self, session: &mut Session<'_>) -> Result<(), Failure> {
         match self {
             Self::Get(args) => get::run(args, session).await,
             Self::Set(args) => set::run(args, session).await,
@@ -101,6 +117,16 @@ impl Verb {
             Self::Sync(args) => sync::run(args, session).await,
             Self::Whoami(args) => whoami::run(args, session).await,
         }
+    }
+}
+
+/// A verb that has read its input.
+pub(crate) struct Prepared(Verb);
+
+impl Prepared {
+    /// Runs the verb and prints its results.
+    pub(crate) async fn run(self, session: &mut Session<'_>) -> Result<(), Failure> {
+        self.0.run(session).await
     }
 }
 

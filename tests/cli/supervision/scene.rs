@@ -17,8 +17,8 @@ use crate::cli::terminal::start_on_terminal;
 
 const ON_CTRL_C: &str = "trap 'echo >interrupted; trap - INT; kill -INT $$' INT";
 const BEGIN: &str = "trap '' TERM HUP; echo $$ >worker";
-/// It also ends when the folder is removed.
-const WORK: &str = "while echo >>steps; do sleep 0.1; done";
+/// It also ends when the folder is removed. The subshell avoids `vfork`, which hides the state.
+const WORK: &str = "while echo >>steps; do (sleep 0.1); done";
 const READ: &str = "while read line </dev/tty; do echo >>steps; done";
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -33,7 +33,7 @@ impl State {
     fn parse(stat: &str) -> Self {
         match stat.rsplit_once(") ").map(|(_, fields)| &fields[..1]) {
             None | Some("Z" | "X") => Self::Gone,
-            // A shell stays in `vfork` while its new child is stopped.
+            // One that waits for the disk stops before it runs again.
             Some("T" | "D") => Self::Stopped,
             Some(_) => Self::Running,
         }

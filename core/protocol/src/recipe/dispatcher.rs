@@ -12,6 +12,7 @@ mod claims;
 mod listing;
 mod names;
 mod replies;
+mod retry;
 #[cfg(test)]
 mod tests;
 mod workers;
@@ -26,6 +27,7 @@ use self::claims::Claims;
 use self::listing::Listing;
 pub use self::names::is_receipt;
 use self::names::{receipt, split, split_receipt};
+pub use self::retry::{Retry, RetryEvent};
 use self::workers::{Need, Worker, Workers};
 use super::ensure::Ensure;
 use super::requests::{delete, join};

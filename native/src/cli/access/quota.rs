@@ -91,6 +91,9 @@ pub(crate) struct SetLimits {
 pub(crate) struct SetArgs {
     #[command(flatten)]
     limits: SetLimits,
+    /// Set the quota even if the subtree does not exist yet, such as the entries of a new queue.
+    #[arg(long)]
+    allow_missing: bool,
     #[arg(value_parser = znode)]
     path: String,
 }
@@ -161,9 +164,12 @@ pub(crate) async fn list(args: ListArgs, session: &mut Session<'_>) -> Result<()
 }
 
 pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), Failure> {
-    let SetArgs { limits: new, path } = args;
-    // The subtree must exist, as in zkCli. The servers would accept a quota without one.
-    session.look_up(ReadKind::Exists, &path).await?;
+    let (new, path) = (args.limits, args.path);
+    // As in zkCli, which catches a misspelt path that way. The servers need no subtree.
+    if !args.allow_missing && session.client.exists(&path).await?.is_none() {
+        let why = format!("{path} does not exist; create it first, or add --allow-missing");
+        return Err(session.refuse(Error::NoNode, &why));
+    }
     let old = limits(session, &path).await?;
     if old.is_none()
         && let Some(other) = overlapping(session, &path).await?.first()

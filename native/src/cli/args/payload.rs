@@ -26,6 +26,8 @@ pub(crate) struct Source {
     /// Decode the data from base64.
     #[arg(short = 'b', long)]
     base64: bool,
+    #[arg(skip)]
+    contents: Option<Bytes>,
 }
 
 /// What standard input holds.
@@ -38,17 +40,17 @@ pub(crate) enum StandardInput {
 }
 
 impl Source {
-    /// The data. `text` is what the command line has in its place, if no file is named.
-    pub(crate) fn read(
-        self,
-        text: Option<String>,
-        input: StandardInput,
-    ) -> Result<Option<Bytes>, Failure> {
-        let data = match &self.file {
-            Some(file) => Some(contents(file, input)?),
-            None => text.map(Bytes::from),
-        };
-        match data {
+    /// Reads the file, if one is named. This may block for as long as a pipe's writer takes.
+    pub(crate) fn read(&mut self, input: StandardInput) -> Result<(), Failure> {
+        if let Some(file) = &self.file {
+            self.contents = Some(contents(file, input)?);
+        }
+        Ok(())
+    }
+
+    /// The data that has been read. `text` is what the command line has in its place.
+    pub(crate) fn data(self, text: Option<String>) -> Result<Option<Bytes>, Failure> {
+        match self.contents.or_else(|| text.map(Bytes::from)) {
             Some(data) if self.base64 => {
                 let bytes = BASE64.decode(data.trim_ascii());
                 let refuse =

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Reconfig, Request, Response};
 
-use crate::cli::args::payload::contents;
+use crate::cli::args::payload::{StandardInput, contents};
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
@@ -43,26 +43,29 @@ pub(crate) struct Args {
     file: Option<PathBuf>,
 }
 
-pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let members = match &args.file {
-        None => args.members,
-        Some(file) => {
-            let bytes = contents(file, session.standard_input())?;
-            let text = text_file::decode(&bytes).map_err(|error| {
+impl Args {
+    /// Reads the members from the file, if one is named.
+    pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
+        if let Some(file) = &self.file {
+            let text = text_file::decode(&contents(file, input)?).map_err(|error| {
                 Failure::Usage(format!("cannot read {}: {error}", file.display()))
             })?;
             let of_members = text.lines().filter(|line| line.starts_with("server."));
-            of_members.collect::<Vec<_>>().join(",")
+            self.members = of_members.collect::<Vec<_>>().join(",");
         }
-    };
-    if args.add.is_empty() && args.remove.is_empty() && members.is_empty() {
+        Ok(())
+    }
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    if args.add.is_empty() && args.remove.is_empty() && args.members.is_empty() {
         let what = "specify members to add (-add) or to remove (-remove), or the complete list (-members, -file)";
         return Err(Failure::Usage(what.into()));
     }
     let request = Request::Reconfig(Reconfig {
         joining: args.add,
         leaving: args.remove,
-        members,
+        members: args.members,
         version: args.version,
         met: Vec::new(),
     });

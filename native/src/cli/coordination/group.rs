@@ -1,6 +1,7 @@
 //! `otterkeeper group`: shows the members of a group, and can join it. The znodes are those of kazoo's `Party`.
 
 use core::pin::pin;
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
@@ -9,8 +10,10 @@ use otterkeeper_client::unique;
 use otterkeeper_node::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use serde_json::json;
 
+use super::job::JobOptions;
 use super::lock::place;
 use super::options::RecipeRemote;
+use super::service::register;
 use crate::cli::args::payload::{in_json, shown};
 use crate::cli::console::failure::{Failure, MISUSED};
 use crate::cli::console::print::errln;
@@ -39,14 +42,21 @@ enum Command {
         path: String,
     },
     /// Join a group until Ctrl-C, and print its members after each change.
+    ///
+    /// With a command, this is the same as `service register`, which uses the same kind of znodes.
     Join {
         #[command(flatten)]
         remote: RecipeRemote,
+        #[command(flatten)]
+        job: JobOptions,
         /// Group name (under /groups) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
         path: String,
         /// Data to show to the other members, such as an address.
         text: String,
+        /// Command to run while in the group, instead of printing the members.
+        #[arg(last = true, value_name = "COMMAND")]
+        command: Vec<OsString>,
     },
 }
 
@@ -73,7 +83,19 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             follow,
             path,
         } => show(remote, path, follow, None),
-        Command::Join { remote, path, text } => show(remote.into_remote(), path, true, Some(text)),
+        Command::Join {
+            remote,
+            job,
+            path,
+            text,
+            command,
+        } => {
+            if command.is_empty() {
+                show(remote.into_remote(), path, true, Some(text))
+            } else {
+                remote.run(async |session| register(session, &path, &text, &command, job).await)
+            }
+        }
     }
 }
 

@@ -1,22 +1,23 @@
 //! `otterkeeper queue`: adds entries to a queue and takes them out. The znodes are those of kazoo's queue.
 
+mod list;
+mod retry;
 mod take;
 
 use std::process::ExitCode;
 
-use bytes::Bytes;
 use otterkeeper_client::internal::closed;
 use otterkeeper_node::recipe::queue::{LAST_PRIORITY, Producer, ProducerEvent};
-use otterkeeper_node::request::{Error, Listed};
+use otterkeeper_node::request::Error;
 use serde_json::json;
 
+use self::list::entries;
 use self::take::show;
 use super::lock::place;
 use super::options::RecipeRemote;
-use crate::cli::args::payload::{Source, StandardInput, in_json, shown};
+use crate::cli::args::payload::{Source, StandardInput};
 use crate::cli::console::failure::Failure;
-use crate::cli::remote::listing::children;
-use crate::cli::remote::{Remote, Session};
+use crate::cli::remote::Remote;
 
 /// Add entries to a queue, or consume them.
 #[derive(clap::Args)]
@@ -47,13 +48,7 @@ enum Verb {
         value: Option<String>,
     },
     /// List all entries and their names, in the order they will be taken.
-    List {
-        #[command(flatten)]
-        remote: Remote,
-        /// Queue name (under /queues) or absolute path.
-        #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
-        path: String,
-    },
+    List(list::Args),
     /// Print the first entry without removing it.
     Peek {
         #[command(flatten)]
@@ -72,6 +67,11 @@ enum Verb {
     /// Exits with the command's exit code, with 1 instead of 0 if the command was interrupted, or with
     /// 125 if it was stopped because of a lost claim.
     Take(take::Args),
+    /// Move the entries that were set aside back into the queue, with their priorities.
+    ///
+    /// Each move is atomic, so it is safe to interrupt or repeat this command. Entries that are set
+    /// aside while it runs stay in NAME/failed, as do those that a consumer has claimed there.
+    Retry(retry::Args),
 }
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
@@ -81,32 +81,33 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             priority,
             path,
             quiet,
-            source,
+            mut source,
             value,
-        } => remote.run(async |session| {
-            let value = source.read(value, StandardInput::Data)?.unwrap_or_default();
-            let mut producer = session.client.start(Producer::new(&path));
-            producer.send(|producer, out| producer.put(priority, value, out));
-            match producer.next_event().await {
-                Some(ProducerEvent::Stored { name }) => {
-                    let line = if quiet {
-                        name.clone()
-                    } else {
-                        format!("Put {name}")
-                    };
-                    session.print_or_json(line, &json!({ "name": name }))
-                }
-                Some(ProducerEvent::Failed(error)) => Err(Failure::Refused { error, path }),
-                None => Err(closed(&session.client).into()),
-            }
-        }),
-        Verb::List { remote, path } => remote.run(async |session| {
-            for (name, data) in entries(session, &path, usize::MAX).await? {
-                let line = format!("{name} {}", shown(&data));
-                session.print_or_json(line, &json!({ "name": name, "data": in_json(&data) }))?;
-            }
-            Ok(())
-        }),
+        } => {
+            let value = source
+                .read(StandardInput::Data)
+                .and_then(|()| source.data(value));
+            remote
+                .into_remote()
+                .run_with(value, async |session, value| {
+                    let value = value.unwrap_or_default();
+                    let mut producer = session.client.start(Producer::new(&path));
+                    producer.send(|producer, out| producer.put(priority, value, out));
+                    match producer.next_event().await {
+                        Some(ProducerEvent::Stored { name }) => {
+                            let line = if quiet {
+                                name.clone()
+                            } else {
+                                format!("Put {name}")
+                            };
+                            session.print_or_json(line, &json!({ "name": name }))
+                        }
+                        Some(ProducerEvent::Failed(error)) => Err(Failure::Refused { error, path }),
+                        None => Err(closed(&session.client).into()),
+                    }
+                })
+        }
+        Verb::List(args) => list::run(args),
         Verb::Peek { remote, path } => {
             remote.run(
                 async |session| match entries(session, &path, 1).await?.pop() {
@@ -116,23 +117,6 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             )
         }
         Verb::Take(args) => take::run(args),
+        Verb::Retry(args) => retry::run(args),
     }
-}
-
-/// The names and data of the first entries, in the order in which they are taken.
-async fn entries(
-    session: &Session<'_>,
-    path: &str,
-    count: usize,
-) -> Result<Vec<(String, Bytes)>, Failure> {
-    let listed = children(session, &format!("{path}/entries"), true, count).await;
-    let listed = listed.map_err(|failure| match failure {
-        Failure::Refused { error, .. } => Failure::Refused {
-            error,
-            path: path.to_owned(),
-        },
-        failure => failure,
-    })?;
-    let entry = |znode: Listed| (znode.name, znode.data.unwrap_or_default());
-    Ok(listed.into_iter().map(entry).collect())
 }

@@ -92,7 +92,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     }
 }
 
-async fn register(
+/// Keeps the address registered while the command runs.
+pub(super) async fn register(
     session: &mut Session<'_>,
     path: &str,
     address: &str,

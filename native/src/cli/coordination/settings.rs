@@ -2,6 +2,7 @@
 //! of an update, and an update for a certain version fails if the configuration has another one.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
@@ -10,6 +11,7 @@ use otterkeeper_node::request::Error;
 use otterkeeper_node::service::path;
 use serde_json::{Value, json};
 
+use super::hook;
 use super::lock::place;
 use super::options::RecipeRemote;
 use crate::cli::args::payload::{StandardInput, contents, in_json, shown};
@@ -73,6 +75,10 @@ enum Verb {
         /// Configuration name (under /config) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
         path: String,
+        /// Command to run at the start and after each update, instead of printing. It receives that
+        /// output on standard input. Updates that arrive while it runs count as one.
+        #[arg(last = true, value_name = "COMMAND")]
+        command: Vec<OsString>,
     },
 }
 
@@ -89,26 +95,23 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             files,
             path,
             values,
-        } => remote.run(async |session| {
-            let mut all = BTreeMap::new();
-            all.extend(remove.into_iter().map(|key| (key, None)));
-            for (key, file) in files {
-                let data = contents(file.as_ref(), StandardInput::Data)?;
-                all.insert(key, Some(data));
-            }
-            let set = values.into_iter();
-            all.extend(set.map(|(key, value)| (key, Some(Bytes::from(value)))));
-            let values = all.into_iter().collect();
-            set_all(session, &path, Update { version, values }).await
-        }),
+        } => {
+            let values = read_changes(remove, files, values);
+            remote
+                .into_remote()
+                .run_with(values, async |session, values| {
+                    set_all(session, &path, Update { version, values }).await
+                })
+        }
         Verb::Watch {
             remote,
             count,
             path,
+            command,
         } => remote.run(async |session| {
             tokio::select! {
                 outcome = ended() => outcome,
-                outcome = watch(session, &path, count.unwrap_or(u64::MAX)) => outcome,
+                outcome = watch(session, &path, count.unwrap_or(u64::MAX), &command) => outcome,
             }
         }),
     }
@@ -126,6 +129,24 @@ async fn get(session: &Session<'_>, path: &str, key: Option<String>) -> Result<(
             Err(session.refuse(Error::NoNode, &what))
         }
     }
+}
+
+/// The new value of each key, or `None` to remove it.
+fn read_changes(
+    remove: Vec<String>,
+    files: Vec<(String, String)>,
+    values: Vec<(String, String)>,
+) -> Result<BTreeMap<String, Option<Bytes>>, Failure> {
+    let mut changes = BTreeMap::from_iter(remove.into_iter().map(|key| (key, None)));
+    for (key, file) in files {
+        changes.insert(key, Some(contents(file.as_ref(), StandardInput::Data)?));
+    }
+    changes.extend(
+        values
+            .into_iter()
+            .map(|(key, value)| (key, Some(value.into()))),
+    );
+    Ok(changes)
 }
 
 async fn set_all(session: &Session<'_>, path: &str, update: Update) -> Result<(), Failure> {
@@ -151,14 +172,32 @@ async fn set_all(session: &Session<'_>, path: &str, update: Update) -> Result<()
     }
 }
 
-async fn watch(session: &mut Session<'_>, path: &str, count: u64) -> Result<(), Failure> {
+async fn watch(
+    session: &mut Session<'_>,
+    path: &str,
+    count: u64,
+    command: &[OsString],
+) -> Result<(), Failure> {
     let mut reader = session.client.settings(path);
-    let mut left = count;
+    let (mut left, mut last_run) = (count, None);
     loop {
         tokio::select! {
             biased;
             settings = reader.next() => {
-                show(session, &settings?)?;
+                let settings = settings?;
+                if command.is_empty() {
+                    show(session, &settings)?;
+                } else {
+                    let (lines, json) = formats(&settings);
+                    // The first update creates the empty parent, in a transaction of its own.
+                    let contents = Some((settings.version, settings.values));
+                    if contents == last_run {
+                        continue;
+                    }
+                    last_run = contents;
+                    let input = session.line_or_json(lines, &json) + "\n";
+                    hook::run(command, &[("OTTERKEEPER_PATH", path)], input.into()).await?;
+                }
                 left -= 1;
                 if left == 0 {
                     return Ok(());
@@ -173,6 +212,12 @@ async fn watch(session: &mut Session<'_>, path: &str, count: u64) -> Result<(), 
 }
 
 fn show(session: &Session<'_>, settings: &Settings) -> Result<(), Failure> {
+    let (lines, json) = formats(settings);
+    session.print_or_json(lines, &json)
+}
+
+/// The settings as text, and as JSON.
+fn formats(settings: &Settings) -> (String, Value) {
     let values = settings.values.iter();
     let values: BTreeMap<&str, Value> = values
         .map(|(key, value)| (&**key, in_json(value)))
@@ -186,7 +231,7 @@ fn show(session: &Session<'_>, settings: &Settings) -> Result<(), Failure> {
     for (key, value) in &settings.values {
         lines.push_str(&format!("\n{key}={}", shown(value)));
     }
-    session.print_or_json(lines, &json)
+    (lines, json)
 }
 
 fn key(text: &str) -> Result<String, String> {

@@ -43,7 +43,7 @@ pub(crate) struct Args {
     #[arg(short = 't', long, value_name = "TIME", conflicts_with_all = ["container", "ephemeral"], value_parser = ttl)]
     ttl: Option<u64>,
     #[command(flatten)]
-    source: Source,
+    pub(crate) source: Source,
     #[arg(value_parser = new_znode)]
     path: String,
     /// Data to store in the znode.
@@ -64,7 +64,7 @@ pub(crate) struct PutArgs {
     #[arg(short = 'p', long)]
     parents: bool,
     #[command(flatten)]
-    source: Source,
+    pub(crate) source: Source,
     #[arg(value_parser = znode)]
     path: String,
     /// The new data.
@@ -83,15 +83,16 @@ fn ttl(text: &str) -> Result<u64, String> {
 
 impl Args {
     /// The operation for a multi, in which each line is one change.
-    pub(crate) fn single(self) -> Result<Op, Failure> {
+    pub(crate) fn single(mut self) -> Result<Op, Failure> {
         if self.parents || self.or_set {
             let why = "-p and --or-set cannot be used in a multi, where each line must be a single operation";
             return Err(Failure::Usage(why.into()));
         }
-        self.op(StandardInput::Commands)
+        self.source.read(StandardInput::Commands)?;
+        self.op()
     }
 
-    fn op(self, input: StandardInput) -> Result<Op, Failure> {
+    fn op(self) -> Result<Op, Failure> {
         let mode = match (self.ephemeral, self.sequential, self.ttl) {
             _ if self.container => CreateMode::Container,
             (_, false, Some(ms)) => CreateMode::Ttl { ms },
@@ -104,7 +105,7 @@ impl Args {
         let acl = self.acl.or(self.named_acl);
         Ok(Op::Create {
             path: self.path,
-            data: self.source.read(self.data, input)?,
+            data: self.source.data(self.data)?,
             acl: acl.map_or_else(|| vec![Acl::open()], |AclList(acl)| acl),
             mode,
             stat: false,
@@ -120,7 +121,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         quiet,
         ..
     } = args;
-    let op = args.op(session.standard_input())?;
+    let op = args.op()?;
     if parents {
         create_parents(session, &op).await?;
     }

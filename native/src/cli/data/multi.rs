@@ -14,7 +14,7 @@ use serde_json::json;
 use super::{create, delete, set};
 use crate::cli::access::set_acl;
 use crate::cli::args::misused::in_a_line;
-use crate::cli::args::payload::StandardInput;
+use crate::cli::args::payload::{StandardInput, refuse_commands};
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
@@ -35,6 +35,25 @@ pub(crate) struct Args {
     /// auth::cdrwa'.
     #[arg(value_name = "CHANGE")]
     changes: Vec<String>,
+    /// The lines with changes, and the operation of each.
+    #[arg(skip)]
+    parsed: (Vec<String>, Vec<Op>),
+}
+
+impl Args {
+    /// Reads the changes, and the files that they name.
+    pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
+        let lines = lines(self, input)?;
+        if lines.is_empty() {
+            return Err(Failure::Usage("a multi needs at least one change".into()));
+        }
+        let ops = lines
+            .iter()
+            .map(|line| op(line))
+            .collect::<Result<_, _>>()?;
+        self.parsed = (lines, ops);
+        Ok(())
+    }
 }
 
 /// One change of a multi.
@@ -56,12 +75,7 @@ enum Change {
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let lines = lines(&args)?;
-    if lines.is_empty() {
-        return Err(Failure::Usage("a multi needs at least one change".into()));
-    }
-    let ops = lines.iter().map(|line| op(line));
-    let mut ops = ops.collect::<Result<Vec<_>, _>>()?;
+    let (lines, mut ops) = args.parsed;
     if args.dry_run {
         // The servers undo all, because the last one fails.
         ops.push(Op::Check {
@@ -69,15 +83,14 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             version: i32::MAX,
         });
     }
-    let reply = session.client.call(Request::Multi(ops)).await?;
+    let reply = session.client.call(Request::Multi(ops.clone())).await?;
     if let Ok(Response::Multi(results)) = &reply.result
         && let Some((at, error)) = first_failure(results)
         // The check that ends a dry run has no line.
         && let Some(line) = lines.get(at)
     {
         let number = at + 1;
-        let why = op(line).map(|op| explain(error, culprit(error, &op)));
-        let why = why.unwrap_or_default();
+        let why = explain(error, culprit(error, &ops[at]));
         let why = format!("nothing was changed, because change {number} ({line:?}) failed: {why}");
         return Err(session.refuse_with(error, &why, &reply));
     }
@@ -104,7 +117,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 }
 
 /// The lines with changes. Blank lines and those that begin with `#` are skipped.
-fn lines(args: &Args) -> Result<Vec<String>, Failure> {
+fn lines(args: &Args, input: StandardInput) -> Result<Vec<String>, Failure> {
     let unreadable = |what: &str, error| Failure::Usage(format!("cannot read {what}: {error}"));
     let text = match &args.file {
         _ if !args.changes.is_empty() => args.changes.join("\n"),
@@ -114,6 +127,8 @@ fn lines(args: &Args) -> Result<Vec<String>, Failure> {
         _ => {
             if std::io::stdin().is_terminal() {
                 errln!("enter one change per line; press Ctrl-D to finish or Ctrl-C to cancel");
+            } else {
+                refuse_commands(input)?;
             }
             let mut bytes = Vec::new();
             let read = std::io::stdin().read_to_end(&mut bytes);
@@ -138,7 +153,10 @@ fn op(line: &str) -> Result<Op, Failure> {
     })?;
     Ok(match change {
         Change::Create(args) => args.single()?,
-        Change::Set(args) => args.op(StandardInput::Commands)?,
+        Change::Set(mut args) => {
+            args.source.read(StandardInput::Commands)?;
+            args.op()?
+        }
         Change::Delete(args) => args.single()?,
         Change::SetAcl(args) => args.op(),
         Change::Check { version, path } => Op::Check { path, version },

@@ -2,7 +2,7 @@
 
 use otterkeeper_node::request::{Op, Response};
 
-use crate::cli::args::payload::{Source, StandardInput};
+use crate::cli::args::payload::Source;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
@@ -17,7 +17,7 @@ pub(crate) struct Args {
     #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
     version: i32,
     #[command(flatten)]
-    source: Source,
+    pub(crate) source: Source,
     #[arg(value_parser = znode)]
     path: String,
     /// The new data.
@@ -27,10 +27,10 @@ pub(crate) struct Args {
 
 impl Args {
     /// The operation, also for use in a multi.
-    pub(crate) fn op(self, input: StandardInput) -> Result<Op, Failure> {
+    pub(crate) fn op(self) -> Result<Op, Failure> {
         Ok(Op::set_data(
             self.path,
-            self.source.read(self.data, input)?,
+            self.source.data(self.data)?,
             self.version,
         ))
     }
@@ -38,7 +38,7 @@ impl Args {
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
     let with_stat = args.stat;
-    match session.change(args.op(session.standard_input())?).await? {
+    match session.change(args.op()?).await? {
         Response::Stat(stat) if with_stat => session.print_stat(&stat),
         _ => Ok(()),
     }

@@ -3,7 +3,7 @@
 //! that some were missed.
 
 use std::ffi::OsString;
-use std::process::{ExitCode, Stdio};
+use std::process::ExitCode;
 
 use bytes::Bytes;
 use otterkeeper_client::SessionEvent;
@@ -12,15 +12,13 @@ use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Error, Read, ReadKind, Request, Response, WatchEvent, WatchMode};
 use otterkeeper_node::wire::json;
 use serde_json::Value;
-use tokio::io::AsyncWriteExt;
 
 use crate::cli::args::payload::{in_json, shown};
 use crate::cli::args::values::{present_znode, zxid};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::console::signals::ended;
-use crate::cli::console::terminal::print_error;
-use crate::cli::coordination::job::{self, cannot_run};
+use crate::cli::coordination::hook;
 use crate::cli::remote::{Remote, Session, name};
 
 /// Print changes to a znode's data and children until Ctrl-C.
@@ -99,8 +97,8 @@ impl PersistentWatch {
             self.report_gap(session).await?;
         }
         let absent = match session.look_up(ReadKind::Exists, &self.path).await {
-            Ok(_) => "",
-            Err(_) => ", which does not exist yet",
+            Err(failure) if failure.is(Error::NoNode) => ", which does not exist yet",
+            _ => "",
         };
         errln!(
             "watching {}{absent} on {}",
@@ -169,7 +167,11 @@ impl PersistentWatch {
     async fn register(&self, session: &Session<'_>, since: Option<Index>) -> Result<bool, Failure> {
         let (path, mode) = (self.path.clone(), self.mode);
         let request = Request::AddWatch { path, mode, since };
-        let response = session.call(&self.path, request).await?;
+        let reply = session.call_with_retries(request).await?;
+        let response = reply.result.map_err(|error| Failure::Refused {
+            error,
+            path: self.path.clone(),
+        })?;
         Ok(response != Response::Watching { complete: false })
     }
 }
@@ -177,7 +179,7 @@ impl PersistentWatch {
 /// A znode's data, if it exists, and the zxid at which it was read.
 async fn read(session: &Session<'_>, path: &str) -> Result<(Option<Bytes>, Index), Failure> {
     let request = Request::Read(Read::new(ReadKind::Data, path));
-    let reply = session.client.call(request).await?;
+    let reply = session.call_with_retries(request).await?;
     match reply.result {
         Ok(Response::Data { data, .. }) => Ok((Some(data.unwrap_or_default()), reply.zxid)),
         Ok(_) | Err(Error::NoNode) => Ok((None, reply.zxid)),
@@ -188,7 +190,7 @@ async fn read(session: &Session<'_>, path: &str) -> Result<(Option<Bytes>, Index
     }
 }
 
-/// Runs the command for one change, and waits until it has ended. A command that fails does not end the watch.
+/// Runs the command for one change.
 async fn run_after(
     words: &[OsString],
     event: &str,
@@ -196,21 +198,10 @@ async fn run_after(
     zxid: Index,
     data: Option<Bytes>,
 ) -> Result<(), Failure> {
-    let mut command = job::command(words);
-    command
-        .env("OTTERKEEPER_EVENT", event)
-        .env("OTTERKEEPER_PATH", path)
-        .env("OTTERKEEPER_ZXID", zxid.0.to_string())
-        .stdin(Stdio::piped())
-        .kill_on_drop(true);
-    let mut child = command.spawn().map_err(|error| cannot_run(words, &error))?;
-    if let Some(mut input) = child.stdin.take() {
-        // The command need not read its input.
-        tokio::spawn(async move { input.write_all(&data.unwrap_or_default()).await });
-    }
-    let status = child.wait().await?;
-    if !status.success() {
-        print_error(&format!("{}: {status}", words[0].to_string_lossy()));
-    }
-    Ok(())
+    let variables = [
+        ("OTTERKEEPER_EVENT", event),
+        ("OTTERKEEPER_PATH", path),
+        ("OTTERKEEPER_ZXID", &zxid.0.to_string()),
+    ];
+    hook::run(words, &variables, data.unwrap_or_default()).await
 }

@@ -49,6 +49,7 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
             "elect scheduler --wait 1m -- ./scheduler",
         ],
     ),
+    ("leader", ["leader scheduler", "leader --follow scheduler"]),
     (
         "queue",
         ["queue put jobs 'resize 17'", "queue take jobs -- ./work.sh"],
@@ -61,6 +62,10 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
         ],
     ),
     ("queue list", ["queue list jobs", "queue list --json jobs"]),
+    (
+        "queue retry",
+        ["queue retry jobs", "queue retry --json jobs"],
+    ),
     ("queue peek", ["queue peek jobs", "queue peek --json jobs"]),
     (
         "queue take",
@@ -121,7 +126,7 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
     ),
     (
         "settings watch",
-        ["settings watch mail", "settings watch --json mail"],
+        ["settings watch mail", "settings watch mail -- ./reload.sh"],
     ),
     ("acl", ["acl get /app", "acl digest ann:secret"]),
     ("acl get", ["acl get /app", "acl get --json /app"]),

@@ -10,6 +10,7 @@ use similar::TextDiff;
 
 use super::export::lines_of;
 use super::export_file::{ExportFile, below};
+use crate::cli::args::payload::StandardInput;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::terminal::inline;
@@ -25,17 +26,33 @@ pub(crate) struct Args {
     /// `export`, or `-` for standard input.
     #[arg(value_name = "PATH|FILE")]
     other: String,
+    /// The znodes of `other`, if it is a file.
+    #[arg(skip)]
+    in_file: Option<Znodes>,
+}
+
+impl Args {
+    pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
+        if !self.other.starts_with('/') {
+            self.in_file = Some(of_file(Path::new(&self.other), input)?);
+        }
+        Ok(())
+    }
 }
 
 /// Znodes by their paths below the root.
 type Znodes = BTreeMap<String, ZnodeLine>;
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let Args { path, other } = args;
+    let Args {
+        path,
+        other,
+        in_file,
+    } = args;
     let old = of_cluster(session, &path).await?;
-    let new = match other.starts_with('/') {
-        true => of_cluster(session, &present_znode(&other).map_err(Failure::Usage)?).await?,
-        false => of_file(Path::new(&other), session)?,
+    let new = match in_file {
+        None => of_cluster(session, &present_znode(&other).map_err(Failure::Usage)?).await?,
+        Some(znodes) => znodes,
     };
     let mut differ = false;
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
@@ -71,8 +88,8 @@ async fn of_cluster(session: &Session<'_>, root: &str) -> Result<Znodes, Failure
     Ok(znodes.collect())
 }
 
-fn of_file(file: &Path, session: &Session<'_>) -> Result<Znodes, Failure> {
-    let file = ExportFile::open(file, session.standard_input())?;
+fn of_file(file: &Path, input: StandardInput) -> Result<Znodes, Failure> {
+    let file = ExportFile::open(file, input)?;
     file.check(false)?;
     let mut znodes = Znodes::new();
     for line in file.lines()? {

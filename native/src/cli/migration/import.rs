@@ -17,6 +17,7 @@ use self::batch::{Batch, LOOKUPS, Tally, Znode, existing};
 use self::catch_up::catch_up;
 use super::export_file::{Contents, ExportFile, below, is_of_system};
 use crate::cli::access::quota;
+use crate::cli::args::payload::StandardInput;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
@@ -42,6 +43,17 @@ pub(crate) struct Args {
     dry_run: bool,
     /// File written by `export`, or `-` for standard input.
     file: PathBuf,
+    #[arg(skip)]
+    checked: Option<(ExportFile, Contents)>,
+}
+
+impl Args {
+    pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
+        let file = ExportFile::open(&self.file, input)?;
+        let contents = file.check(self.unverified)?;
+        self.checked = Some((file, contents));
+        Ok(())
+    }
 }
 
 /// A checked file, and where its znodes go.
@@ -53,8 +65,8 @@ struct Import {
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let file = ExportFile::open(&args.file, session.standard_input())?;
-    let contents = file.check(args.unverified)?;
+    // Only a `Prepared` verb can run.
+    let (file, contents) = args.checked.expect("the input has been read");
     let root = args.to.unwrap_or_else(|| contents.root.clone());
     let mut import = Import {
         root,

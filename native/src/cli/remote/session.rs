@@ -2,6 +2,8 @@
 
 mod output;
 
+use core::time::Duration;
+
 use otterkeeper_client::internal::closed;
 pub(crate) use otterkeeper_client::internal::first_failure;
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
@@ -10,15 +12,19 @@ use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
 };
 use otterkeeper_node::service::path;
+use tokio::time::sleep;
 
 pub(crate) use self::output::name;
 use super::Remote;
 use super::advice::explain_for;
 use super::protection::Access;
-use crate::cli::args::payload::StandardInput;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::console::terminal::for_stderr;
+
+/// How often, and after what pause, a long-running command repeats a throttled request.
+const THROTTLED_RETRIES: usize = 60;
+const THROTTLED_PAUSE: Duration = Duration::from_millis(250);
 
 /// An open session and the format of its output.
 pub(crate) struct Session<'a> {
@@ -83,14 +89,6 @@ impl<'a> Session<'a> {
         &self.remote.servers.access
     }
 
-    /// What standard input holds while a command of this session runs.
-    pub(crate) const fn standard_input(&self) -> StandardInput {
-        match self.is_shell {
-            true => StandardInput::Commands,
-            false => StandardInput::Data,
-        }
-    }
-
     /// Stops waiting for events until the next `reconnect`.
     pub(crate) const fn stop_events(&mut self) {
         self.events_closed = true;
@@ -148,6 +146,18 @@ impl<'a> Session<'a> {
             error,
             path: path.to_owned(),
         })
+    }
+
+    /// Sends a request that changes no znode, and repeats it for a while if it is throttled.
+    pub(crate) async fn call_with_retries(&self, request: Request) -> Result<Reply, Failure> {
+        for _ in 0..THROTTLED_RETRIES {
+            let reply = self.client.call(request.clone()).await?;
+            if reply.result != Err(Error::ThrottledOp) {
+                return Ok(reply);
+            }
+            sleep(THROTTLED_PAUSE).await;
+        }
+        Ok(self.client.call(request).await?)
     }
 
     /// Reads a znode without printing.

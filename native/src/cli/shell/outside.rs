@@ -10,9 +10,9 @@ use crate::cli::console::signals::leave_interrupts_to_children;
 use crate::cli::remote::Session;
 
 /// The names of these commands.
-pub(super) const COMMANDS: [&str; 11] = [
-    "acl", "cluster", "doctor", "elect", "group", "lock", "queue", "quota", "service", "settings",
-    "watch",
+pub(super) const COMMANDS: [&str; 12] = [
+    "acl", "cluster", "doctor", "elect", "group", "leader", "lock", "queue", "quota", "service",
+    "settings", "watch",
 ];
 
 /// Runs a command at the server of the shell's session, with its first user.

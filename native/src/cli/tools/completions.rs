@@ -28,9 +28,10 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.');
 
 /// Commands whose names of recipes lie below a znode of their own.
-const PLACES: [(&str, &str); 7] = [
+const PLACES: [(&str, &str); 8] = [
     ("lock", "/locks"),
     ("elect", "/elections"),
+    ("leader", "/elections"),
     ("queue", "/queues"),
     ("members", "/groups"),
     ("group", "/groups"),

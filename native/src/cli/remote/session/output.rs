@@ -71,6 +71,15 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// What `print_or_json` would print.
+    pub(crate) fn line_or_json(&self, line: String, json: &Value) -> String {
+        if self.remote.is_json() {
+            json.to_string()
+        } else {
+            line
+        }
+    }
+
     /// Whether the output is for a person at a terminal.
     pub(crate) fn shows_text(&self) -> bool {
         !self.remote.is_json() && io::stdout().is_terminal()
