@@ -17,6 +17,7 @@ use otterkeeper_core::sim::{
 
 mod lock;
 mod others;
+mod retry;
 mod settings;
 mod weather;
 
