@@ -150,12 +150,14 @@ fn the_packages_hold_what_a_system_needs() {
     };
     let archive = listed(".tar.gz", "tar", &["-tvzf"]);
     let debian = listed(".deb", "dpkg-deb", &["--contents"]);
+    // dpkg must not own the settings, or an upgrade could ask about them.
+    let has_settings = |list: &String| list.contains("etc/otterkeeper/otterkeeper.toml");
+    assert!(has_settings(&archive) && !has_settings(&debian), "{debian}");
     for list in [archive, debian] {
         for file in [
             "usr/bin/otterkeeper",
             "usr/share/otterkeeper/bin/zkServer.sh",
             "usr/lib/systemd/system/otterkeeper.service",
-            "etc/otterkeeper/otterkeeper.toml",
             "usr/share/otterkeeper/otterkeeper.toml",
             "usr/share/man/man1/otterkeeper-serve.1.gz",
             "usr/share/bash-completion/completions/otterkeeper",

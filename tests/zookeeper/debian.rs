@@ -2,6 +2,8 @@
 //! package and systemd.
 
 mod container;
+mod package;
+mod units;
 
 use otterkeeper_tests::process::wait_until;
 use otterkeeper_tests::workspace::root;
@@ -14,11 +16,16 @@ const SETTINGS: &str = "/etc/otterkeeper/otterkeeper.toml";
 /// The manual's `dataDir`, and the one that Debian ships.
 const MANUALS_DIR: &str = "/var/lib/zookeeper";
 const DEBIANS_DIR: &str = "/tmp/zookeeper";
+const DROP_INS: &str = "find /etc/systemd/system -name zookeeper.conf -o -name otterkeeper.conf";
 const CLIENT: &str = "java -cp /usr/share/java/zookeeper.jar org.apache.zookeeper.ZooKeeperMain";
 
-/// The commands of a section that some test follows.
+/// The commands of a section of the migration page that some test follows.
 fn blocks(section: &str) -> Vec<String> {
-    let page = Page::read(&root().join("docs/from-zookeeper.md")).expect("the page exists");
+    blocks_of("docs/from-zookeeper.md", section)
+}
+
+fn blocks_of(page: &str, section: &str) -> Vec<String> {
+    let page = Page::read(&root().join(page)).expect("the page exists");
     let mut blocks = page.blocks();
     blocks.retain(|it| {
         let mark = it.not_run.as_deref().unwrap_or_default();
@@ -48,15 +55,22 @@ impl Container {
         ));
     }
 
-    /// Waits until this service serves clients, and checks that only it runs and is enabled.
+    /// The answer to `srvr`, once some server serves clients.
     #[track_caller]
-    fn serves(&self, service: &str) {
-        let srvr = "exec 3<>/dev/tcp/127.0.0.1/2181; printf srvr >&3; cat <&3";
+    fn wait_for_server(&self) -> String {
+        // A ZooKeeper that is still starting may never close the connection.
+        let srvr = "exec 3<>/dev/tcp/127.0.0.1/2181; printf srvr >&3; timeout 3 cat <&3";
         wait_until(
             "it serves",
             || self.attempt(srvr).1,
             |it| it.contains("Mode: "),
-        );
+        )
+    }
+
+    /// Waits until this service serves clients, and checks that only it runs and is enabled.
+    #[track_caller]
+    fn serves(&self, service: &str) {
+        self.wait_for_server();
         for (name, program) in [("zookeeper", "java"), ("otterkeeper", "otterkeeper")] {
             let (runs, _) = self.attempt(&format!("pgrep -x {program}"));
             let (is_enabled, _) = self.attempt(&format!("systemctl is-enabled {name}"));
@@ -152,7 +166,18 @@ fn a_swap_survives_a_reboot_and_the_purge() {
     machine.has(&["before", "swapped", "rebooted", "purged"]);
     machine.run("openssl s_client -connect 127.0.0.1:2281 </dev/null | grep 'CN = localhost'");
 
+    // Through an alias, the drop-in that blocks ZooKeeper applies to our own unit.
+    machine.run(
+        "ln -s /usr/lib/systemd/system/otterkeeper.service /etc/systemd/system/zookeeper.service
+         systemctl daemon-reload
+         systemctl cat otterkeeper | grep ConditionPathExists
+         systemctl restart otterkeeper
+         systemctl is-active otterkeeper
+         rm /etc/systemd/system/zookeeper.service",
+    );
+
     machine.run("apt-get purge -y otterkeeper; test ! -e /etc/otterkeeper");
+    assert_eq!(machine.run(DROP_INS), "");
 }
 
 #[test]
@@ -167,6 +192,12 @@ fn the_way_back_survives_a_reboot_and_allows_another_swap() {
     machine.follow("swap-the-binary");
     machine.serves("otterkeeper");
     machine.create("swapped");
+    // Without the block, Debian's unit counts as active although it cannot get the port.
+    machine.run(
+        "rm /etc/otterkeeper/*.replaces-zookeeper
+         systemctl start zookeeper
+         while pgrep -x java; do sleep 0.1; done",
+    );
 
     let said = machine.follow("back-to-zookeeper");
     for line in blocks("back-to-zookeeper").join("\n").lines() {
@@ -175,6 +206,7 @@ fn the_way_back_survives_a_reboot_and_allows_another_swap() {
             "{line}"
         );
     }
+    assert_eq!(machine.run(DROP_INS), "");
     machine.serves("zookeeper");
     machine.reboot();
     machine.serves("zookeeper");
@@ -217,20 +249,82 @@ fn a_member_of_an_earlier_swap_is_warned_and_moved() {
         "otterkeeper serve --zoo-cfg {ZOO_CFG} --listen 127.0.0.1:8080 --check --save {old}
          chown zookeeper {old}
          systemctl stop zookeeper
-         systemd-run --unit=old --uid=zookeeper otterkeeper serve --config {old}"
+         systemd-run --unit=old --uid=zookeeper --setenv=OTTERKEEPER_SASL_USER=ann:secret \
+             otterkeeper serve --config {old} --backup-keep 3"
     ));
     let doctor = || machine.attempt("otterkeeper doctor").1;
     wait_until("doctor warns", doctor, |it| {
         it.contains("is the leader") && it.contains(&format!("would delete {MANUALS_DIR}"))
     });
     machine.create("swapped");
-    machine.run("systemctl stop old");
 
-    machine.follow("move-the-data");
+    let steps = blocks("move-the-data");
+    machine.run(&steps[0]);
+    machine.run(&format!(
+        "grep 'backup-keep = 3' {SETTINGS}
+         grep ann:secret {SETTINGS}.sasl-user
+         systemctl stop old"
+    ));
+    // The operator forgets `chown` at first.
+    assert!(!machine.attempt(&steps[1].replace("chown", ": chown")).0);
+    let log = || machine.run("journalctl -u otterkeeper");
+    let log = wait_until("it names the cause", log, |log| {
+        log.contains("Permission denied")
+    });
+    assert!(!log.contains("is empty"), "{log}");
+    machine.run(&steps[1].replace("mv ", ": mv "));
+    machine.serves("otterkeeper");
+    machine.run("systemctl start zookeeper");
     machine.serves("otterkeeper");
     let said = machine.follow("clean-up");
     assert!(!said.contains("would delete"), "{said}");
     machine.run("systemctl restart otterkeeper");
     machine.serves("otterkeeper");
     machine.has(&["before", "swapped"]);
+}
+
+#[test]
+#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+fn half_a_swap_can_be_undone_and_exposes_no_file() {
+    let Some(machine) = Container::new() else {
+        return;
+    };
+    let private = "/etc/systemd/system/zookeeper.service.d/private.conf";
+    machine.write(private, "[Service]\nUMask=0077\n");
+    machine.run("systemctl daemon-reload");
+    machine.configure("server.1=127.0.0.1:2888:3888\nserver.2=127.0.0.1:2889:3889");
+    machine.run(&format!(
+        "mkdir /second; echo 2 > /second/myid
+         sed 's,^dataDir=.*,dataDir=/second,; s,^clientPort=.*,clientPort=2182,' {ZOO_CFG} > /second/zoo.cfg
+         systemd-run --unit=second java -cp /usr/share/java/zookeeper.jar \
+             org.apache.zookeeper.server.quorum.QuorumPeerMain /second/zoo.cfg"
+    ));
+    machine.serves("zookeeper");
+    machine.create("before");
+    let files = format!("{MANUALS_DIR}/version-2");
+    machine.run(&format!(
+        "chmod 755 {MANUALS_DIR} {files}; setfacl -m u:nobody:r,m::- {files}/log.*"
+    ));
+    let steps = blocks("swap-the-binary");
+    let (passes, output) = machine.attempt(&steps[0]);
+    assert!(
+        !passes && output.contains("masked entry user:nobody"),
+        "{output}"
+    );
+    machine.run(&format!("setfacl -b {files}/log.*"));
+    machine.run(&steps.join("\n"));
+
+    let back = blocks("back-to-zookeeper").concat();
+    let is_needed = |line: &&str| !line.contains("export") && !line.contains("version-2");
+    machine.run(&Vec::from_iter(back.lines().filter(is_needed)).join("\n"));
+    assert!(!machine.wait_for_server().contains("otterkeeper"));
+    machine.create("back");
+    machine.has(&["before", "back"]);
+    assert_eq!(machine.run(DROP_INS), "");
+    let readable = |user: &str| {
+        let find = format!("runuser -u {user} -- find {files} -name 'log.*' -readable");
+        machine.run(&find).lines().count()
+    };
+    // ZooKeeper has started the second log since the check.
+    assert_eq!(["otterkeeper", "nobody"].map(readable), [2, 0]);
 }

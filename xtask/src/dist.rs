@@ -17,6 +17,7 @@ use crate::{install, notices, page, toolchain};
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Where a system has the server.
 const BINARY: &str = "usr/bin/otterkeeper";
+const SETTINGS: &str = "etc/otterkeeper/otterkeeper.toml";
 /// Outside `PATH`, so that it hides no script of ZooKeeper.
 const SCRIPT: &str = "usr/share/otterkeeper/bin/zkServer.sh";
 /// Where each shell looks for completions.
@@ -78,8 +79,8 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
     let deploy = crate::root().join("deploy");
     let documents = root.join("usr/share/doc/otterkeeper");
     for (from, to) in [
-        ("otterkeeper.toml", "etc/otterkeeper/otterkeeper.toml"),
-        // `serve --check --save` replaces the file above only if it equals this one.
+        ("otterkeeper.toml", SETTINGS),
+        // By this copy, the server recognises settings that nobody has edited.
         ("otterkeeper.toml", "usr/share/otterkeeper/otterkeeper.toml"),
         ("zkServer.sh", SCRIPT),
         (
@@ -225,6 +226,8 @@ fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
         .args(&[root.join(BINARY)])
         .quiet()
         .run()?;
+    // `postinst` creates it, so that dpkg never touches a member's settings.
+    fs::remove_file(root.join(SETTINGS))?;
     let documents = root.join("usr/share/doc/otterkeeper");
     // Debian has the text of the licence already.
     fs::remove_file(documents.join("LICENSE"))?;

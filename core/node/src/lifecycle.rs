@@ -25,6 +25,7 @@ mod contacts;
 mod founding;
 mod greeting;
 mod import_rules;
+mod logins;
 mod member;
 mod old_copies;
 mod record;
@@ -48,6 +49,7 @@ use self::clones::Twin;
 use self::contacts::Contacts;
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
+pub use self::logins::Logins;
 pub use self::old_copies::Mark;
 use self::old_copies::{Acknowledged, Served};
 pub use self::record::{
@@ -123,6 +125,8 @@ pub enum Input {
     Unlinked(NodeId),
     /// An operator wants a mirror to take over, or no longer does.
     Wish(Wish),
+    /// Whether the take-over may go ahead without ZooKeeper's logins, until it is withdrawn.
+    AcceptLoginLoss(bool),
     ZooKeeper(Observation),
 }
 
@@ -188,6 +192,7 @@ impl Lifecycle {
                 self.empty_peers.remove(&peer);
             }
             Input::Wish(wish) => self.wish(wish),
+            Input::AcceptLoginLoss(accepts) => self.take_over.accepts_login_loss = accepts,
             Input::ZooKeeper(observation) => self.observe(observation, node),
         }
         self.found_if_all_empty();

@@ -218,6 +218,7 @@ impl Warning {
         "distance",
         "foreign_folder",
         Self::LATE_WRITE,
+        "readable_secret",
         "repaired_damage",
         Self::RIVAL_CLUSTER,
         Self::TREE_FULL,
@@ -226,6 +227,7 @@ impl Warning {
         "unprotected_administration",
         "unprotected_membership",
         "waiting_server",
+        "zookeeper_can_start",
     ];
 
     #[must_use]

@@ -30,6 +30,10 @@ pub struct TakeOverQuery {
     /// Take over even if ZooKeeper cannot be reached. Its last writes may then be missing.
     #[serde(default, deserialize_with = "crate::flag")]
     pub zookeeper_lost: bool,
+    /// Take over even if ZooKeeper demands a login, or the tree has `sasl` ACLs, and a member has
+    /// no such login.
+    #[serde(default, deserialize_with = "crate::flag")]
+    pub accept_login_loss: bool,
 }
 
 /// A completed take-over.

@@ -7,10 +7,12 @@ mod facts;
 mod import_once;
 mod load;
 pub mod mirror;
+mod old_unit;
 mod ports;
 mod preview;
 mod reload;
 pub mod review;
+pub mod running;
 mod same_server;
 mod scrubber;
 mod start;
@@ -48,17 +50,22 @@ use crate::os::open_files::{self, Purpose};
 use crate::os::{background, service_manager};
 use crate::peer::{Links, Peers};
 use crate::settings::reload::Values;
-use crate::settings::{Settings, Setup, ZooCfg};
+use crate::settings::{Settings, Setup, ZooCfg, check_sample};
 use crate::storage::files::Patience;
 use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
-use crate::telemetry::{audit, foreign_folder, logging, pauses};
+use crate::telemetry::{audit, foreign_folder, logging, old_server, pauses};
 
 /// How long a graceful stop waits for the identity to be stored.
 const FLUSH_LIMIT: Duration = Duration::from_secs(1);
 
+const UNKNOWN_FLAGS: &str = "the Java flags of the running ZooKeeper are unknown, so its logins \
+    may be missing and other ports may open: start from the settings that `serve --zoo-cfg FILE \
+    --check --save FILE` writes beside it";
+
 /// A member with valid settings that has not started yet.
 pub struct Launch {
+    settings: Settings,
     server: Setup,
     source: Source,
     /// What works differently from `zoo.cfg`.
@@ -71,15 +78,27 @@ pub struct Launch {
 impl Launch {
     /// Validates the settings and loads the logins that they name.
     pub fn new(
-        settings: Settings,
-        cfg: ZooCfg,
-        follower: Option<Follower>,
+        mut settings: Settings,
+        mut cfg: ZooCfg,
+        mut follower: Option<Follower>,
     ) -> anyhow::Result<Self> {
-        let mut server = settings.clone().into_setup()?;
+        let given = settings.clone();
         let source = Source {
-            at_start: Values::of(&settings),
-            read: Arc::new(move || Ok(settings.clone())),
+            at_start: Values::of(&given),
+            read: Arc::new(move || Ok(given.clone())),
         };
+        if let Some(follower) = follower.as_mut().filter(|_| !settings.is_pinned()) {
+            follower.add_caveat(UNKNOWN_FLAGS.into());
+            cfg.notes.push(UNKNOWN_FLAGS.into());
+            let closed = settings.close_admin_server(&cfg);
+            cfg.notes.extend(closed.map(|address| {
+                format!("{address} stays closed, because ZooKeeper may have no AdminServer: see --commands-listen")
+            }));
+        }
+        let mut server = settings.clone().into_setup()?;
+        if follower.is_none() {
+            check_sample(&settings, &server)?;
+        }
         server.security.logins.load()?;
         server.predecessor = server.predecessor.over(cfg.predecessor);
         if server.predecessor.clients.is_none() && server.predecessor.data_dir.is_some() {
@@ -90,6 +109,7 @@ impl Launch {
             server.words.add("isro");
         }
         Ok(Self {
+            settings,
             server,
             source,
             notes: cfg.notes,
@@ -143,6 +163,9 @@ async fn serve(
     let reloadable = reload::listen(source, &server)?;
     let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
     let mut start = Start::check(&server, &intent)?;
+    if !start.has_cluster && server.predecessor.is_from_zoo_cfg {
+        tracing::warn!("{UNKNOWN_FLAGS}");
+    }
     if let Some(survey) = start.survey(&server)? {
         start.take_part(survey);
     }
@@ -210,6 +233,9 @@ async fn serve(
         started = boot => started?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
+    let life = peers.life().clone();
+    let has_replaced = move || life.look(|life, _| life.record().has_replaced_zookeeper());
+    spawn_local(old_server::watch(server.data.clone(), has_replaced));
     warm_up::begin(&peers, &hub, server.ready_wait);
     spawn_local(http::config_acl::repair(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));

@@ -10,10 +10,11 @@ pub mod address;
 pub mod atomic_file;
 pub(crate) mod background;
 pub(crate) mod clock;
-pub(crate) mod java_process;
 pub(crate) mod memory;
 pub mod open_files;
+pub(crate) mod process;
 pub(crate) mod service_manager;
+pub(crate) mod systemd;
 pub mod text_file;
 pub(crate) mod uncached;
 

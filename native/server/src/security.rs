@@ -51,6 +51,8 @@ pub struct Security {
     pub(crate) other_admin_tokens: Vec<Secret>,
     /// What other machines can do although only some of them should.
     pub(crate) unprotected: Vec<Unprotected>,
+    /// The warning about secrets in files that every user can read.
+    pub(crate) readable_secrets: Option<String>,
     /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
     pub(crate) zk_tls: Option<PortTls>,
     /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and `key`.

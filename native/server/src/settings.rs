@@ -6,8 +6,10 @@
 mod client_ports;
 mod http_port;
 pub(crate) mod losses;
+mod of_member;
 mod predecessor;
 mod properties;
+mod readable_secrets;
 pub(crate) mod reload;
 mod saved;
 mod service;
@@ -32,7 +34,7 @@ use serde::Deserialize;
 #[doc(hidden)]
 pub use self::client_ports::ClientPorts;
 pub(crate) use self::predecessor::Predecessor;
-pub(crate) use self::service::Service;
+pub(crate) use self::service::{Service, check_sample};
 pub use self::setting::{Preset, Setting};
 pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};
@@ -112,6 +114,12 @@ impl Settings {
         Self(values)
     }
 
+    /// Closes the AdminServer's port if `zoo.cfg` only implies it, and returns its address.
+    pub(crate) fn close_admin_server(&mut self, cfg: &ZooCfg) -> Option<String> {
+        cfg.settings.get("commands-listen")?;
+        self.0.remove("commands-listen")?.pop()
+    }
+
     /// The first value that was given for a setting, unchecked.
     #[doc(hidden)]
     pub fn given(&self, name: &str) -> Option<&str> {
@@ -179,6 +187,7 @@ impl Settings {
         server.is_alone = server.members.is_empty() && !server.joins && server.cluster_id.is_none();
         server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
+        security.readable_secrets = self.readable_secrets();
         security.find_unprotected(&server.listen, server.is_alone);
         let own = server.advertise.as_ref().or(server.members.get(&id));
         server

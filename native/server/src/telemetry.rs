@@ -12,6 +12,7 @@ pub(crate) mod incidents;
 pub(crate) mod log_limit;
 pub(crate) mod logging;
 pub(crate) mod members;
+pub(crate) mod old_server;
 pub(crate) mod pauses;
 pub(crate) mod step_delay;
 pub(crate) mod troubles;

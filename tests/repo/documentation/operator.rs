@@ -20,7 +20,8 @@ pub(crate) const OLD: [Machine; 3] = [1, 2, 3];
 pub(crate) const NEW: [Machine; 3] = [101, 102, 103];
 pub(crate) const SETTINGS: &str = "/etc/otterkeeper/otterkeeper.toml";
 /// Each machine has its own copy of these. All share `/var/tmp`.
-const FOLDERS: [&str; 4] = [
+const FOLDERS: [&str; 5] = [
+    "/etc/systemd/system",
     "/etc/otterkeeper",
     "/var/lib/otterkeeper",
     "/etc/zookeeper/conf",

@@ -38,6 +38,13 @@ impl Container {
         Some(machine)
     }
 
+    /// Writes a file, whose path is absolute in the container.
+    pub(super) fn write(&self, path: &str, bytes: impl AsRef<[u8]>) {
+        let path = self.folder.path().join(format!("root{path}"));
+        fs::create_dir_all(path.parent().expect("it is in a folder")).expect("there is room");
+        fs::write(path, bytes).expect("there is room");
+    }
+
     /// Only the files survive.
     pub(super) fn reboot(&mut self) {
         // systemd-nspawn turns this signal into an orderly shutdown.

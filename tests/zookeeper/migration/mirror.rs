@@ -1,6 +1,7 @@
 //! When a mirror takes over and when it must not, with stand-ins for ZooKeeper.
 
 mod evidence;
+mod logins;
 
 use std::fs;
 use std::process::Command;

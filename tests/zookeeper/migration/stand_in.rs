@@ -41,8 +41,23 @@ impl History {
     }
 
     pub(super) fn create_with(&mut self, path: &str, data: &[u8]) {
-        // No access control list, not ephemeral.
-        let create = [&text(path)[..], &buffer(data), &[0; 5]].concat();
+        self.create_with_acl(path, data, &[0; 4]);
+    }
+
+    /// Commits a znode that only this SASL user may use.
+    pub(super) fn create_for(&mut self, path: &str, user: &str) {
+        let head = [1, 31].map(i32::to_be_bytes).concat();
+        self.create_with_acl(path, &[], &[head, text("sasl"), text(user)].concat());
+    }
+
+    pub(super) fn delete(&mut self, path: &str) {
+        let transaction = self.transaction(2, &text(path));
+        self.packets.push(packet(INFORM, 0, &transaction));
+    }
+
+    fn create_with_acl(&mut self, path: &str, data: &[u8], acl: &[u8]) {
+        // It is not ephemeral.
+        let create = [&text(path)[..], &buffer(data), acl, &[0]].concat();
         let transaction = self.transaction(1, &create);
         self.packets.push(packet(INFORM, 0, &transaction));
     }
@@ -150,7 +165,12 @@ pub(crate) struct Port {
     is_open: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
     /// Its sessions last as long as this does.
-    sessions: Arc<()>,
+    sessions: Arc<Sessions>,
+}
+
+#[derive(Default)]
+pub(super) struct Sessions {
+    need_login: AtomicBool,
 }
 
 impl Port {
@@ -174,7 +194,7 @@ impl Port {
         let listener = TcpListener::bind(&address).expect("the port is free");
         let is_open = Arc::new(AtomicBool::new(true));
         let shared = Arc::clone(&is_open);
-        let sessions = Arc::new(());
+        let sessions = Arc::<Sessions>::default();
         let lifeline = Arc::downgrade(&sessions);
         let thread = spawn(move || {
             let clients = listener.incoming().flatten();
@@ -201,8 +221,13 @@ impl Port {
     }
 
     /// Refuses new connections, and serves the existing ones until the result is dropped.
-    pub(super) fn leak(self) -> Arc<()> {
+    pub(super) fn leak(self) -> Arc<Sessions> {
         Arc::clone(&self.sessions)
+    }
+
+    /// Ends each connection at its first request, as `sessionRequireClientSASLAuth` does.
+    pub(super) fn demand_login(&self) {
+        self.sessions.need_login.store(true, Ordering::Relaxed);
     }
 
     pub(super) fn number(&self) -> &str {
@@ -211,14 +236,20 @@ impl Port {
 }
 
 /// Answers a connect request of this length, and then pings.
-fn serve_session(mut client: TcpStream, length: u32, lifeline: &Weak<()>) -> io::Result<()> {
+fn serve_session(mut client: TcpStream, length: u32, lifeline: &Weak<Sessions>) -> io::Result<()> {
     client.read_exact(&mut vec![0; length as usize])?;
     let granted = [0, 10_000, 0, 7].map(i32::to_be_bytes);
     client.write_all(&buffer(
         &[granted.as_flattened(), &buffer(&[0; 16]), &[0]].concat(),
     ))?;
-    while client.read_exact(&mut [0; 12]).is_ok() && lifeline.strong_count() > 0 {
-        client.write_all(&buffer([-2, 0, 0, 0].map(i32::to_be_bytes).as_flattened()))?;
+    let pong = |error| buffer([-2, 0, 0, error].map(i32::to_be_bytes).as_flattened());
+    while client.read_exact(&mut [0; 12]).is_ok()
+        && let Some(sessions) = lifeline.upgrade()
+    {
+        if sessions.need_login.load(Ordering::Relaxed) {
+            return client.write_all(&pong(-124));
+        }
+        client.write_all(&pong(0))?;
     }
     Ok(())
 }

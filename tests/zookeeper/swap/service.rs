@@ -1,6 +1,10 @@
 //! Settings that are saved for the packaged service. Each machine's root is a folder here;
 //! `zookeeper::debian` has the real packages, users and systemd.
 
+mod moving;
+mod sample;
+mod units;
+
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -13,6 +17,7 @@ use super::site::{Site, zxid};
 use super::{ensemble, importers, refuses, says};
 
 const SETTINGS: &str = "etc/otterkeeper/otterkeeper.toml";
+const SAMPLE: &str = "usr/share/otterkeeper/otterkeeper.toml";
 const UNIT: &str = "usr/lib/systemd/system/otterkeeper.service";
 const STATE: &str = "var/lib/otterkeeper";
 const DATA: &str = "var/lib/otterkeeper/data";
@@ -35,7 +40,7 @@ pub(crate) fn install_package(folder: &Path) {
         .replace("User=otterkeeper\n", &user)
         .replace(" /etc/", &format!(" {}/", folder.join("etc").display()));
     write(&folder.join(UNIT), &unit);
-    for path in [SETTINGS, "usr/share/otterkeeper/otterkeeper.toml"] {
+    for path in [SETTINGS, SAMPLE] {
         write(&folder.join(path), &shipped("otterkeeper.toml"));
     }
 }
@@ -51,10 +56,20 @@ impl Site {
 
     /// Whether the check passes, and what it prints.
     fn save(&self, id: usize, flags: &[&str]) -> (bool, String) {
-        let output = serve_zoo_cfg(&self.cfg(id))
-            .args(["--listen", &self.quorum(id), "--check", "--save"])
+        let mut command = serve_zoo_cfg(&self.cfg(id));
+        self.save_with(id, command.args(["--listen", &self.quorum(id)]).args(flags))
+    }
+
+    /// The same for any `serve` command. The machine's `bin` takes precedence over real programs.
+    fn save_with(&self, id: usize, command: &mut Command) -> (bool, String) {
+        let inherited = std::env::var("PATH").unwrap_or_default();
+        let output = command
+            .env(
+                "PATH",
+                format!("{}:{inherited}", self.path(id, "bin").display()),
+            )
+            .args(["--check", "--save"])
             .arg(self.path(id, SETTINGS))
-            .args(flags)
             .output()
             .expect("it starts");
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
@@ -225,6 +240,7 @@ fn a_member_in_the_folder_of_zookeepers_package_is_warned_and_can_move() {
 
     let said = site.saves(1, &[&data]);
     assert!(said.contains(&format!("move {}", old.display())), "{said}");
+    assert!(said.contains("flags and variables are unknown"), "{said}");
     // ZooKeeper's files lack `/b`.
     refuses(site.start_service(1), SPENT);
     fs::rename(old, site.path(1, DATA)).unwrap();

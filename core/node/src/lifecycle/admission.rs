@@ -104,6 +104,7 @@ impl Lifecycle {
         self.refuse_proven_twin(peer, node)?;
         self.refuse_if_old_copy(peer, node)?;
         self.clear_twin(peer);
+        self.note_logins(peer);
         if node.configuration_index() < since {
             self.emit(Output::Reach(peer.members.clone()));
         }

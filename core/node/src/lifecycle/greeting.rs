@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::import_rules::{Import, Report};
+use super::logins::Logins;
 use super::record::{Cluster, Origin, State, Uid};
 use super::{Addresses, Lifecycle};
 use crate::base::id::{NodeId, ReplicaId};
@@ -40,6 +41,9 @@ pub struct Greeting {
     pub auto_join: bool,
     pub cluster_id: Option<Uid>,
     pub promise: Span,
+    /// Present while its cluster may be a mirror.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub logins: Option<Logins>,
     /// The newest feature level that it supports; 0 from releases before 0.1.2.
     pub supports: u32,
 
@@ -150,6 +154,9 @@ impl Lifecycle {
             auto_join: settings.auto_join.is_some(),
             cluster_id: settings.cluster_id,
             promise: settings.promise,
+            logins: node
+                .is_none_or(|node| !node.machine().initialised() || node.machine().is_mirror())
+                .then_some(settings.logins),
             supports: FEATURE_LEVEL,
             joins: self.is_joining(),
             report: self.contribution().cloned(),

@@ -134,6 +134,9 @@ pub struct Ports {
     pub open: BTreeMap<u64, BTreeSet<String>>,
     /// The plain and the secure port in the last reply to `conf`.
     pub reported: BTreeMap<u64, [Option<u16>; 2]>,
+    /// Whether they serve only clients that have logged in.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub demand_login: bool,
 }
 
 /// The random ID of a replica, a cluster or a process, written as 32 hexadecimal digits.
@@ -165,6 +168,15 @@ impl Record {
     #[must_use]
     pub fn mirror(&self) -> Option<&Mirror> {
         self.history()?.mirror.as_ref()
+    }
+
+    /// Whether its cluster continues a ZooKeeper's history, which that must no longer do.
+    #[must_use]
+    pub fn has_replaced_zookeeper(&self) -> bool {
+        self.history().is_some_and(|own| match &own.mirror {
+            Some(mirror) => matches!(mirror.stage, Stage::TakenOver { .. }),
+            None => own.import.is_some() || matches!(own.origin, Origin::Import | Origin::Swap),
+        })
     }
 
     #[must_use]

@@ -5,6 +5,7 @@ use alloc::string::String;
 
 use super::Addresses;
 use super::import_rules::{Fingerprint, Report};
+use super::logins::Logins;
 use super::record::{History, Uid};
 use crate::base::id::{Index, NodeId};
 use crate::base::time::Span;
@@ -45,6 +46,7 @@ pub struct Settings {
     pub promise: Span,
     /// Whether every peer must prove that it is a member.
     pub authenticates_peers: bool,
+    pub logins: Logins,
     /// Overrides the finding that this replica has forgotten this entry.
     pub forget_old_copy: Option<Index>,
     pub zookeeper: Option<ZooKeeperFiles>,

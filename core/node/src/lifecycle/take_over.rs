@@ -1,13 +1,17 @@
 //! When a mirror takes ZooKeeper's place. The driver follows ZooKeeper, reports what it observes,
 //! and then asks for its next [`Task`].
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use super::greeting::Greeting;
+use super::logins::{self, Logins};
 use super::record::{Mirror, Ports, Record, Stage};
 use super::settings::Intent;
 use super::{Lifecycle, Output};
+use crate::base::id::NodeId;
 use crate::config::Flaw;
 use crate::node::View;
 
@@ -53,6 +57,12 @@ pub struct Survey {
     pub seen: Ports,
     /// Why some servers may have further ports.
     pub doubts: Vec<String>,
+    /// What else could not be verified. It does not prevent the take-over.
+    pub caveats: Vec<String>,
+    /// Whether an ACL in the tree has the scheme `sasl`.
+    pub has_sasl_acls: bool,
+    /// Whether the mirror was started with consent to do without ZooKeeper's logins.
+    pub accepts_login_loss: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -102,6 +112,9 @@ pub enum Task {
 pub struct TakeOver {
     wish: Wish,
     is_ordered: bool,
+    pub(super) accepts_login_loss: bool,
+    /// What the other members have reported in their last handshakes.
+    peer_logins: BTreeMap<NodeId, Logins>,
     fence: Fence,
     pub is_feeding: bool,
     /// What prevented the take-over at the last test.
@@ -159,9 +172,18 @@ impl Lifecycle {
     pub(super) fn wish(&mut self, wish: Wish) {
         self.take_over.is_ordered |= wish == Wish::Ordered;
         self.take_over.wish = wish;
+        self.take_over.accepts_login_loss &= wish != Wish::Withdrawn;
         if !self.wants_take_over() {
             self.take_over.fence = Fence::Open;
         }
+    }
+
+    pub(super) fn note_logins(&mut self, peer: &Greeting) {
+        let known = &mut self.take_over.peer_logins;
+        match peer.logins {
+            Some(logins) => known.insert(peer.from, logins),
+            None => known.remove(&peer.from),
+        };
     }
 
     /// Records that the cluster is a mirror, or has stopped being one.
@@ -247,10 +269,11 @@ impl Lifecycle {
                     && self.take_over.wish == Wish::Forced
                     && self.judge(&survey, true, node)
                 {
-                    self.take_over.caveats = Vec::from([format!(
+                    self.take_over.caveats = survey.caveats;
+                    self.take_over.caveats.push(format!(
                         "ZooKeeper could not confirm its last write: whatever it acknowledged after \
                          zxid {zxid:#x} is missing"
-                    )]);
+                    ));
                     self.switch(zxid);
                 }
             }
@@ -283,7 +306,7 @@ impl Lifecycle {
                 it.address
             )
         };
-        self.take_over.caveats = unproven.map(caveat).collect();
+        self.take_over.caveats = unproven.map(caveat).chain(survey.caveats.clone()).collect();
         self.take_over.obstacles = self.obstacles(survey, is_forced, node);
         self.wants_take_over() && survey.is_complete && self.take_over.obstacles.is_empty()
     }
@@ -322,6 +345,7 @@ impl Lifecycle {
         if !is_forced {
             obstacles.extend(survey.doubts.iter().cloned());
         }
+        obstacles.extend(self.login_losses(survey, node));
         // The cluster must be able to serve ZooKeeper's clients.
         if is_wanted && !self.has(Flaw::TakesOverAlone) {
             if self.is_provisional() {
@@ -331,6 +355,21 @@ impl Lifecycle {
             }
         }
         obstacles
+    }
+
+    /// Past the point of no return, these would only prolong the outage.
+    fn login_losses(&self, survey: &Survey, node: View<'_>) -> Vec<String> {
+        if survey.accepts_login_loss || self.take_over.accepts_login_loss || self.is_switching() {
+            return Vec::new();
+        }
+        let mut members = self.take_over.peer_logins.clone();
+        members.retain(|id, _| node.configuration().member(*id).is_some());
+        members.insert(self.settings.id, self.settings.logins);
+        let needed = Logins {
+            is_required: survey.seen.demand_login,
+            has_sasl: survey.has_sasl_acls,
+        };
+        logins::losses(needed, &members)
     }
 
     /// The alarm for a write that ZooKeeper accepted after the take-over.

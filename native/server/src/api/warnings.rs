@@ -8,7 +8,7 @@ use crate::membership;
 use crate::peer::Peers;
 use crate::security::Security;
 use crate::telemetry::damage::Damage;
-use crate::telemetry::{certificate_expiry, foreign_folder};
+use crate::telemetry::{certificate_expiry, foreign_folder, old_server};
 
 /// Everything that this server warns of at the moment.
 pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
@@ -21,6 +21,7 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     );
     warnings.extend(backup::warning().map(of_kind("backup")));
     warnings.extend(foreign_folder::warning().map(of_kind("foreign_folder")));
+    warnings.extend(old_server::warning().map(of_kind("zookeeper_can_start")));
     for (damage, _) in Damage::ALL {
         let kind = if damage.is_open() {
             Warning::DAMAGE
@@ -55,6 +56,8 @@ pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = unprotected
         .map(|what| Warning::new(&format!("unprotected_{}", what.name()), what.sentence()))
         .collect();
+    let readable = security.readable_secrets.as_ref();
+    warnings.extend(readable.map(|message| Warning::new("readable_secret", message)));
     if security.allows_plain_clients {
         let message =
             "--allow-plain lets clients connect without TLS: remove it once they all use TLS";

@@ -32,6 +32,7 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
         Err(error) => wrong.push(error.to_string()),
     }
     warnings.extend(certificate_expiry::warnings());
+    warnings.extend(server.security.readable_secrets.clone());
     let backups = server.backups.directory.as_deref();
     let state = data(&server.data).and_then(|()| state(server));
     for (flag, outcome) in [

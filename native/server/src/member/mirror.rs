@@ -10,7 +10,7 @@ use crate::driver::budget;
 use crate::migration::fence::{Declared, Fence};
 use crate::migration::follower::{Follower, say};
 use crate::net::tls::QuorumConnector;
-use crate::settings::{ClientPorts, QuorumTls, Setup, ZooServer};
+use crate::settings::{ClientPorts, QuorumTls, Setup, ZooCfg, ZooServer};
 use crate::storage::identity::{self, Identity};
 use crate::storage::new_cluster::{self, is_inherited};
 use crate::storage::record;
@@ -28,6 +28,8 @@ pub struct Source {
     pub dead: Vec<u64>,
     /// Whether to take over without waiting for an order.
     pub take_over: bool,
+    /// Whether the take-over may do without ZooKeeper's logins.
+    pub accepts_login_loss: bool,
 }
 
 impl Source {
@@ -43,6 +45,8 @@ impl Source {
             file: ClientPorts::read(&self.zoo_cfg)?,
             addresses: self.client_addresses,
             dead: self.dead,
+            demands_login: ZooCfg::demands_login(&self.zoo_cfg)?,
+            accepts_login_loss: self.accepts_login_loss,
         };
         let mut follower = Follower::new(self.servers, Fence::new(declared), tls, self.take_over)?;
         let intent = follower.intent();

@@ -1,31 +1,36 @@
 //! `serve --check`: judges a start, and compares it with the ZooKeeper that it would replace.
 
-use std::path::{Path, PathBuf};
+use std::env::set_current_dir;
+use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{bail, ensure};
 use nix::unistd::geteuid;
 use otterkeeper_node::lifecycle::Intent;
 
+use super::old_unit::{OldServer, OldUnits};
 use super::preview::{Preview, client_port, describe};
+use super::running::RunningMember;
 use super::start::Start;
 use super::{Launch, check, same_server};
 use crate::migration::follower::Follower;
 use crate::migration::live_process;
 use crate::migration::probe::Served;
+use crate::os::address::port_of;
 use crate::os::{Owner, is_same_file};
 use crate::settings::control::StatusPort;
 use crate::settings::losses::{self, Loss};
-use crate::settings::{NO_ADMINISTRATOR, Running, Service, Settings, Surroundings, ZooCfg};
+use crate::settings::{NO_ADMINISTRATOR, Running, Service, Settings, Setup, Surroundings, ZooCfg};
+use crate::storage::identity::Identity;
 
 const INVISIBLE: &str = "no ZooKeeper process is visible. Run this beside it, as its user";
 
 /// The options of the check.
 #[derive(clap::Args, Clone)]
 pub struct Review {
-    /// With --check: save the settings of the running ZooKeeper to a new file for --config.
+    /// With --check: save the running server's settings to a new file for --config.
     #[arg(long, requires = "check", value_name = "FILE")]
     save: Option<PathBuf>,
-    /// With --check: pass although this setting falls short of the running ZooKeeper's.
+    /// With --check: pass although this setting falls short of the running server's.
     #[arg(
         long,
         requires = "check",
@@ -33,23 +38,56 @@ pub struct Review {
         value_delimiter = ','
     )]
     accept_loss: Vec<String>,
-    /// With --check: pass although ZooKeeper's process cannot be read, or its argument or JAAS file
-    /// has changed since it started.
+    /// With --check: pass although the running server's process cannot be read, or its argument or
+    /// JAAS file has changed since it started.
     #[arg(long, requires = "check")]
     accept_unverified: bool,
+    /// With --check: pass although a systemd unit requires ZooKeeper's.
+    #[arg(long, requires = "check")]
+    accept_dependents: bool,
     /// With --check: also print minor differences, and the keys that have no effect.
     #[arg(long, requires = "check")]
     verbose: bool,
 }
 
 impl Review {
-    /// Returns the verdict as comments, followed by the settings as TOML.
+    #[must_use]
+    pub const fn saves(&self) -> bool {
+        self.save.is_some()
+    }
+
+    /// Whether it saves the settings of the packaged service.
+    pub fn is_for_service(&self) -> anyhow::Result<bool> {
+        Ok(self.service()?.is_some())
+    }
+
+    fn service(&self) -> anyhow::Result<Option<Service>> {
+        self.save.as_deref().map_or(Ok(None), Service::of)
+    }
+
+    /// Returns the operator's flags over the member's, and enters the member's working directory.
+    pub fn continue_member(
+        &mut self,
+        member: &RunningMember,
+        given: Settings,
+        flags: Settings,
+    ) -> anyhow::Result<Settings> {
+        let settings = given.over_member(flags, &member.process, &self.accept_loss)?;
+        self.save = self.save.take().map(absolute).transpose()?;
+        // If that directory is gone, no relative path may lead into the operator's.
+        set_current_dir(&member.process.directory).or_else(|_| set_current_dir("/"))?;
+        Ok(settings)
+    }
+
+    /// Returns the verdict as comments, followed by the settings as TOML. With a `member`, the
+    /// other arguments are those of its process.
     pub fn run(
         &self,
         given: &Settings,
         zoo_cfg: Option<&Path>,
         around: &Surroundings,
         follower: Option<Follower>,
+        member: Option<&RunningMember>,
     ) -> anyhow::Result<String> {
         let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
         ensure!(
@@ -57,7 +95,7 @@ impl Review {
             "a mirror has no --save"
         );
         let found = match zoo_cfg {
-            _ if intent != Intent::Serve => Ok(None),
+            _ if intent != Intent::Serve || member.is_some() => Ok(None),
             Some(path) => live_process::find(zoo_cfg, StatusPort::read(path, around)?),
             None if given.given("zookeeper-data-dir").is_some() => {
                 live_process::find(None, StatusPort::of(given))
@@ -75,15 +113,24 @@ impl Review {
         if self.save.is_some() && given.given("listen").is_none() {
             settings.fix_http_port()?;
         }
-        let service = self.save.as_deref().map_or(Ok(None), Service::of)?;
+        if let Some(RunningMember { process, .. }) = member {
+            settings.keep_kerberos_config(process);
+            let commands = settings.given("commands-listen").and_then(port_of);
+            if commands.is_some_and(|port| !process.listens_on(port)) {
+                settings.close_admin_server(&cfg);
+            }
+        }
+        let service = self.service()?;
         if let Some(service) = &service {
             service.adopt(&mut settings, given)?;
         }
-        let launch = Launch::new(settings.clone(), cfg, follower)?;
+        let launch = Launch::new(settings, cfg, follower)?;
+        let mut settings = launch.settings;
         let (server, mut predecessor) = (&launch.server, launch.server.predecessor.clone());
         let warnings = check::files(server)?;
         let start = Start::check(server, &intent)?;
         let is_swap = intent == Intent::Serve && start.is_swap();
+        let is_move = self.saves() && start.has_cluster;
         let mut preview = Preview::default();
         if intent == Intent::Serve {
             let port = client_port(server, &start);
@@ -105,15 +152,31 @@ impl Review {
             Ok(None) => lines.extend(unverified(INVISIBLE, preview.confirmed)),
             Err(why) => lines.extend(unverified(why, preview.confirmed)),
         }
+        if is_move || member.is_some() {
+            lines.push(self.origin_of_flags(server, member)?);
+        }
+        let old_server = if is_swap {
+            Some(OldServer::ZooKeeper(
+                running.map(|zookeeper| zookeeper.process.pid),
+            ))
+        } else {
+            let is_moved = is_move && service.is_some() && predecessor.data_dir.is_some();
+            is_moved.then_some(OldServer::Member(member.map(RunningMember::pid)))
+        };
+        let root = service.as_ref().map(|service| &*service.root);
+        let units = old_server.map(|old| OldUnits::check(old, root, self.accept_dependents));
+        let units = units.transpose()?.unwrap_or_default();
         let mut notes = launch.notes;
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
             let evidence = Vec::from_iter(lines.iter().map(|it| escape(it)));
             if let Some(service) = &service {
-                lines.extend(service.save(&mut settings, &predecessor, &evidence)?);
+                let old_unit = units.to_block.as_deref();
+                lines.extend(service.save(&mut settings, &predecessor, &evidence, old_unit)?);
             } else {
                 // The server will run as ZooKeeper's user, who could not read a file of root.
                 let owner = running.map(|it| it.process.owner);
+                let owner = owner.or(member.map(|member| member.process.owner));
                 let owner = owner.or_else(|| Owner::of(predecessor.data_dir.as_ref()?));
                 let owner = owner.filter(|_| geteuid().is_root());
                 settings
@@ -130,12 +193,44 @@ impl Review {
                 *note = format!("administrators must pass --admin-token @{path}.admin-token");
             }
         }
+        lines.extend(units.lines);
         lines.extend([preview.plan, warnings, notes, preview.differences].concat());
         if self.verbose {
             lines.extend([preview.details, launch.unused_keys].concat());
         }
         let comments = lines.iter().map(|line| format!("# {}\n", escape(line)));
         Ok(comments.chain([settings.to_toml()]).collect())
+    }
+
+    /// Says whether the saved settings of a member include its flags and variables.
+    fn origin_of_flags(
+        &self,
+        server: &Setup,
+        member: Option<&RunningMember>,
+    ) -> anyhow::Result<String> {
+        if let Some(member) = member {
+            let (pid, data) = (member.pid(), member.data().display());
+            ensure!(
+                member.uses(&server.data),
+                "the running member (process {pid}) keeps its data in {data}, but the plan uses \
+                 {}: wait until it has joined its cluster, and undo any edit that it has not read",
+                server.data.display()
+            );
+            return Ok(format!(
+                "the flags and variables are those of the running member (process {pid})"
+            ));
+        }
+        let is_running = Identity::of_stopped(&server.data).is_err();
+        ensure!(
+            !is_running || self.accept_unverified || !cfg!(target_os = "linux"),
+            "this member is running, but its process cannot be read, and its flags may demand a \
+             login. Run the check beside it, as its user or as root. To go ahead anyway, pass \
+             --accept-unverified"
+        );
+        Ok("warning: the member's own flags and variables are unknown, because its process is not \
+            visible. Unless you have passed them all again, it loses their logins and secrets: \
+            run this while the member is running"
+            .into())
     }
 
     /// Fails if a process was found whose settings are uncertain, unless the operator accepts that.

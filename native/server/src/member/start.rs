@@ -7,12 +7,13 @@ use std::time::SystemTime;
 
 use anyhow::{Context, bail, ensure};
 use otterkeeper_node::base::time::Span;
-use otterkeeper_node::lifecycle::{Intent, Report, Settings, ZooKeeperFiles};
+use otterkeeper_node::lifecycle::{Intent, Logins, Report, Settings, ZooKeeperFiles};
 use otterkeeper_node::node::Inheritance;
 
 use super::{check, import_once, stray_data};
 use crate::life::Importer;
 use crate::migration::local_files::{Directories, Survey};
+use crate::os::unreadable;
 use crate::peer::own_address;
 use crate::settings::{Predecessor, Setup};
 use crate::storage::record;
@@ -41,8 +42,18 @@ pub(super) fn settings(server: &Setup) -> Settings {
             .then_some(Span(server.replace_after.as_micros() as u64)),
         promise: server.node.promise(),
         authenticates_peers: security.guards_members() && !security.allows_plain_members,
+        logins: logins(server),
         forget_old_copy: server.forget_old_copy,
         ..Settings::offline(id)
+    }
+}
+
+fn logins(server: &Setup) -> Logins {
+    let has_sasl = !server.users.is_empty() || server.security.logins.keytab.is_some();
+    let mut schemes = server.node.enforce_auth.iter();
+    Logins {
+        is_required: schemes.any(|scheme| scheme != "sasl" || has_sasl),
+        has_sasl,
     }
 }
 
@@ -60,8 +71,7 @@ pub(super) struct Start {
 impl Start {
     pub(super) fn check(server: &Setup, intent: &Intent) -> anyhow::Result<Self> {
         let (mut settings, mut predecessor) = (settings(server), server.predecessor.clone());
-        // If the directory is unreadable, locking it gives the better message.
-        let stored = record::read(&server.data, settings.id).ok().flatten();
+        let stored = record::read(&server.data, settings.id).with_context(|| unusable(server))?;
         let history = stored.as_ref().and_then(|it| it.history());
         let has_cluster = history.is_some();
         settings.stray_data = import_once::refusal(server).filter(|_| !has_cluster);
@@ -87,8 +97,11 @@ impl Start {
             .as_ref()
             .zip(predecessor.data_dir.as_ref())
         {
+            let files = data.join("version-2");
             ensure!(
-                has_cluster || server.allows_incomplete || data.join("version-2").is_dir(),
+                has_cluster
+                    || server.allows_incomplete
+                    || files.try_exists().with_context(|| unreadable(&files))?,
                 "{} holds no data, and {cause}: mount its volume, or pass --allow-incomplete \
                  to start empty",
                 data.display()

@@ -30,9 +30,16 @@ pub(super) fn advice(data: &Path) -> Option<String> {
     ))
 }
 
-/// Whether ZooKeeper has used this folder as its `dataDir` or `dataLogDir`.
+/// Whether ZooKeeper has used this folder as its `dataDir` or `dataLogDir`. A `version-2` that
+/// cannot be listed counts as used.
 pub(super) fn is_data_dir(folder: &Path) -> bool {
-    let mut names = entries(&folder.join("version-2")).flat_map(|it| it.file_name().into_string());
+    let files = folder.join("version-2");
+    let Ok(listing) = fs::read_dir(&files) else {
+        return files.is_dir();
+    };
+    let mut names = listing
+        .flatten()
+        .flat_map(|file| file.file_name().into_string());
     names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."))
 }
 

@@ -19,6 +19,9 @@ pub(crate) struct Declared {
     pub(crate) addresses: Vec<(u64, String)>,
     /// The ports of these servers need no proof, but must not be open.
     pub(crate) dead: Vec<u64>,
+    /// Whether the file demands a login. A secure port cannot be asked.
+    pub(crate) demands_login: bool,
+    pub(crate) accepts_login_loss: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -77,11 +80,15 @@ impl Fence {
             unknown(*id, &why)
         }));
         doubts.extend(unparsed);
+        self.seen.demand_login |=
+            self.declared.demands_login || self.holders.values().any(Holder::needs_login);
         Survey {
             tests,
             is_complete,
             seen: self.seen.clone(),
             doubts,
+            accepts_login_loss: self.declared.accepts_login_loss,
+            ..Survey::default()
         }
     }
 

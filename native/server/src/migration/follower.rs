@@ -59,10 +59,16 @@ impl Follower {
                 tested: None,
                 told: None,
                 obstacles: Vec::new(),
+                caveats: Vec::new(),
             },
             is_ordered,
             remains: None,
         })
+    }
+
+    /// Has `cluster take-over` print this warning.
+    pub(crate) fn add_caveat(&mut self, caveat: String) {
+        self.progress.caveats.push(caveat);
     }
 
     pub(crate) fn intent(&self) -> Intent {
@@ -140,7 +146,8 @@ impl Follower {
             if self.mirror.tree.zxid() == 0 && self.remains.is_none() {
                 self.remains = Some(Tree::of_mirror(&feed.state()?.1));
             }
-            survey = self.progress.survey(&self.mirror, feed)?;
+            let tree = self.remains.as_ref().unwrap_or(&self.mirror.tree);
+            survey = self.progress.survey(&self.mirror, tree, feed)?;
         }
         let zxid = self.remains.as_ref().unwrap_or(&self.mirror.tree).zxid();
         feed.observe(Observation::Unreachable { zxid, why, survey })?;
@@ -215,6 +222,7 @@ struct Progress {
     tested: Option<Instant>,
     told: Option<Instant>,
     obstacles: Vec<String>,
+    caveats: Vec<String>,
 }
 
 fn is_due(last: Option<Instant>, pause: Duration) -> bool {
@@ -223,7 +231,7 @@ fn is_due(last: Option<Instant>, pause: Duration) -> bool {
 
 impl Progress {
     /// Tests the ports if that is due.
-    fn survey(&mut self, mirror: &Mirror, feed: &Feed) -> io::Result<Option<Survey>> {
+    fn survey(&mut self, mirror: &Mirror, tree: &Tree, feed: &Feed) -> io::Result<Option<Survey>> {
         let (task, is_wanted, seen) = feed.ask(|peers| {
             peers.life().look(|life, _| {
                 let seen = life.record().mirror().map(|it| it.ports.clone());
@@ -241,7 +249,11 @@ impl Progress {
         }
         let survey = self.fence.survey(&mirror.configuration, seen, is_wanted);
         self.tested = Some(Instant::now());
-        Ok(Some(survey))
+        Ok(Some(Survey {
+            has_sasl_acls: tree.has_sasl_acls(),
+            caveats: self.caveats.clone(),
+            ..survey
+        }))
     }
 
     /// The work after each ping. Returns whether to go on with this connection.
@@ -251,7 +263,7 @@ impl Progress {
             zxid: mirror.tree.zxid(),
             is_whole: mirror.is_whole(),
             is_first: mirror.signs == 1,
-            survey: self.survey(mirror, feed)?,
+            survey: self.survey(mirror, &mirror.tree, feed)?,
         })?;
         let obstacles = feed.ask(|peers| peers.life().take_over().unwrap_or_default().obstacles)?;
         if obstacles != self.obstacles || is_due(self.told, PERIOD) {

@@ -21,6 +21,10 @@ const PING_EVERY: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 /// The length, xid and operation of a ping.
 const PING: [i32; 3] = [8, -2, 11];
+/// A reply to it has a length, an xid, a zxid and an error code.
+const PONG_BYTES: usize = 20;
+/// ZooKeeper's error code for a request without the login that it demands.
+const LOGIN_REQUIRED: i32 = -124;
 
 /// Keeps a session open until it is dropped.
 pub(super) struct Holder(Arc<Mutex<Port>>);
@@ -30,6 +34,8 @@ struct Port {
     connection: Option<Connection>,
     /// The last session, unless the port has since accepted a connection without giving one.
     session: Option<u64>,
+    /// Whether ZooKeeper has closed the last session because it had not logged in.
+    needs_login: bool,
     retry_at: Instant,
 }
 
@@ -37,6 +43,7 @@ struct Connection {
     stream: TcpStream,
     timeout: Duration,
     heard_at: Instant,
+    needs_login: bool,
 }
 
 fn lock(port: &Mutex<Port>) -> MutexGuard<'_, Port> {
@@ -50,6 +57,7 @@ impl Holder {
             socket,
             connection: None,
             session: None,
+            needs_login: false,
             retry_at: Instant::now(),
         };
         port.connect();
@@ -72,6 +80,10 @@ impl Holder {
         lock(&self.0).test()
     }
 
+    pub(super) fn needs_login(&self) -> bool {
+        lock(&self.0).needs_login
+    }
+
     pub(super) fn session(&self) -> Option<u64> {
         lock(&self.0).session
     }
@@ -88,9 +100,18 @@ impl Port {
     }
 
     fn test(&mut self) -> Held {
-        self.connection.take_if(|it| !it.is_alive());
+        if let Some(connection) = &mut self.connection {
+            let is_alive = connection.is_alive();
+            self.needs_login = connection.needs_login || self.needs_login && !is_alive;
+            if self.needs_login {
+                self.retry_at = Instant::now() + RETRY_AFTER;
+            }
+            self.connection.take_if(|_| !is_alive);
+        }
         match (&self.connection, self.session) {
             (Some(_), _) => Held::Alive,
+            // ZooKeeper itself has cut it, which proves nothing about the firewall.
+            (None, _) if self.needs_login => Held::Never,
             (None, Some(_)) => Held::Cut,
             (None, None) => Held::Never,
         }
@@ -123,6 +144,7 @@ impl Connection {
                 stream,
                 timeout,
                 heard_at: Instant::now(),
+                needs_login: false,
             },
             input.number()?,
         ))
@@ -133,13 +155,15 @@ impl Connection {
         let sent = self
             .stream
             .write_all(PING.map(i32::to_be_bytes).as_flattened());
+        let mut replies = [0; 50 * PONG_BYTES];
         match sent
-            .and_then(|()| self.stream.read(&mut [0; 1024]))
+            .and_then(|()| self.stream.read(&mut replies))
             .map_err(|error| error.kind())
         {
             Ok(1..) => {
                 self.heard_at = Instant::now();
-                true
+                self.needs_login = replies[..PONG_BYTES].ends_with(&LOGIN_REQUIRED.to_be_bytes());
+                !self.needs_login
             }
             // ZooKeeper may only be pausing.
             Err(ErrorKind::WouldBlock | ErrorKind::TimedOut | ErrorKind::Interrupted) => {

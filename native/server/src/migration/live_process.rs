@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::probe::{ClientPort, resolve};
 use crate::os::is_same_file;
-use crate::os::java_process::{Hidden, JavaProcess};
+use crate::os::process::{Hidden, ServerProcess};
 use crate::settings::Running;
 use crate::settings::control::StatusPort;
 
@@ -22,7 +22,7 @@ pub(crate) fn find(
 ) -> Result<Option<Running>, String> {
     let address = port.as_ref().map(StatusPort::address);
     let wanted = address.as_deref().map(resolve).unwrap_or_default();
-    let has_port = |process: &JavaProcess| {
+    let has_port = |process: &ServerProcess| {
         process.sockets.iter().any(|socket| {
             let ip = socket.ip().to_canonical();
             wanted
@@ -31,10 +31,10 @@ pub(crate) fn find(
         })
     };
     let is_given = |file: &Path| zoo_cfg.is_some_and(|it| is_same_file(file, it));
-    let has_file = |process: &JavaProcess| {
+    let has_file = |process: &ServerProcess| {
         Running::settings_file(process).is_some_and(|it| is_given(&process.resolve(&it)))
     };
-    let (mut all, hidden) = JavaProcess::all();
+    let (mut all, hidden) = ServerProcess::java();
     let with_port = all.iter().position(has_port);
     let Some(index) = with_port.or_else(|| all.iter().position(has_file)) else {
         let names_file = |process: &&Hidden| {

@@ -91,6 +91,14 @@ impl Tree {
         })
     }
 
+    /// Whether the ACL of some znode has the scheme `sasl`.
+    pub(super) fn has_sasl_acls(&self) -> bool {
+        // A list stays in the set after its last znode is gone.
+        let in_use = self.lists.iter().filter(|list| Arc::strong_count(list) > 1);
+        let mut entries = in_use.flat_map(|list| list.iter());
+        entries.any(|entry| entry.scheme == "sasl")
+    }
+
     /// The ensemble's configuration. It is empty for a standalone server, and before ZooKeeper 3.5.
     pub fn configuration(&self) -> String {
         let znode = self.znodes.get(path::CONFIG);

@@ -36,6 +36,8 @@ pub(crate) struct Predecessor {
     pub(crate) lacks_client_port: bool,
     /// The zxid that its files had when they were checked.
     pub(crate) least_zxid: u64,
+    /// Whether the settings were translated for this start, instead of saved by the check.
+    pub(crate) is_from_zoo_cfg: bool,
     /// Whether 0.1.2 or earlier set this member up, so that its reading of the files still applies.
     pub(crate) is_inherited: bool,
     /// HOST:PORT of the ensemble's observers, which may include this server.

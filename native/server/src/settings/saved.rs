@@ -85,15 +85,9 @@ impl Settings {
                     files.push((file, literals.join("\n")));
                 }
             }
-            // The start may have another working directory.
-            for value in values {
-                if matches!(setting.value, Value::Path(_)) {
-                    *value = absolute(&*value)?.display().to_string();
-                } else if let Some(file) = value.strip_prefix('@') {
-                    *value = format!("@{}", absolute(file)?.display());
-                }
-            }
         }
+        // The start may have another working directory.
+        self.resolve_paths()?;
         let mut text = HEADER.to_owned();
         text.extend(
             evidence
@@ -108,5 +102,19 @@ impl Settings {
         parse(&text).context("the settings cannot be saved")?;
         files.push((path.to_owned(), text));
         Ok(files)
+    }
+
+    /// Makes all paths absolute.
+    pub(super) fn resolve_paths(&mut self) -> std::io::Result<()> {
+        for setting in SETTINGS {
+            for value in self.0.get_mut(setting.name).into_iter().flatten() {
+                if matches!(setting.value, Value::Path(_)) {
+                    *value = absolute(&*value)?.display().to_string();
+                } else if let Some(file) = value.strip_prefix('@') {
+                    *value = format!("@{}", absolute(file)?.display());
+                }
+            }
+        }
+        Ok(())
     }
 }

@@ -3,6 +3,7 @@
 
 mod access;
 mod copies;
+mod sample;
 mod unit;
 
 use std::fs;
@@ -13,10 +14,11 @@ use std::path::{Path, PathBuf, absolute};
 use anyhow::{Context, ensure};
 use indicatif::HumanBytes;
 
+pub(crate) use self::sample::check_sample;
 pub(crate) use self::unit::Service;
 use super::{Predecessor, Settings};
 use crate::os::atomic_file::AtomicFile;
-use crate::os::{free_bytes, unreadable};
+use crate::os::{free_bytes, systemd, unreadable};
 use crate::storage::identity::Identity;
 
 const PERMIT: &str = "While this file exists, an empty server may import ZooKeeper's data.\n";
@@ -26,7 +28,7 @@ impl Service {
     /// for the check, and must be moved afterwards.
     pub(crate) fn adopt(&self, settings: &mut Settings, given: &Settings) -> anyhow::Result<()> {
         self.check_unused()?;
-        let is_member = data_of_member(settings).is_some();
+        let is_member = data_of_member(settings)?.is_some();
         for name in ["data", "audit-log", "backup-dir"] {
             let Some(path) = given.given(name).filter(|_| name != "data" || !is_member) else {
                 continue;
@@ -55,7 +57,10 @@ impl Service {
         let path = self.settings.display();
         let is_free = match fs::read(&self.settings) {
             Err(error) if error.kind() == ErrorKind::NotFound => true,
-            text => Some(text.with_context(|| unreadable(&self.settings))?) == self.sample(),
+            text => {
+                let text = text.with_context(|| unreadable(&self.settings))?;
+                sample::is_untouched(&self.root, &text)
+            }
         };
         ensure!(
             is_free,
@@ -84,13 +89,15 @@ impl Service {
     }
 
     /// Saves adopted settings in place of the sample, and returns what the operator must know.
+    /// `old_unit` is the one that runs ZooKeeper.
     pub(crate) fn save(
         &self,
         settings: &mut Settings,
         predecessor: &Predecessor,
         evidence: &[String],
+        old_unit: Option<&str>,
     ) -> anyhow::Result<Vec<String>> {
-        let member = data_of_member(settings);
+        let member = data_of_member(settings)?;
         let permit = self.state.join("import-once");
         settings.set_path("data", &self.data());
         if predecessor.data_dir.is_some() {
@@ -102,8 +109,8 @@ impl Service {
 
         let copies = copies::redirect(settings, self)?;
         let mut files = Vec::from_iter(copies.iter().map(|it| (it.path.clone(), it.bytes.clone())));
-        let drop_in = self.drop_in(imported)?;
-        files.extend(drop_in.map(|text| (self.drop_in_path(), text.into())));
+        let drop_ins = self.drop_ins(imported, old_unit)?;
+        files.extend(drop_ins.into_iter().map(|(path, text)| (path, text.into())));
         if !imported.is_empty() {
             files.push((permit, PERMIT.into()));
         }
@@ -126,19 +133,30 @@ impl Service {
                 );
                 continue;
             }
-            let folder = fs::create_dir_all(path.parent().unwrap_or(&path));
-            let file = folder.and_then(|()| self.fill(&path, &bytes));
-            written.push(file.with_context(|| cannot(&path))?);
+            written.push(self.fill(&path, &bytes).with_context(|| cannot(&path))?);
         }
         let file = self.fill(&self.settings, text.as_bytes());
         written.push(file.with_context(|| cannot(&self.settings))?);
         let granted = access::grant(&self.user, imported)?;
+        // The marker of an earlier swap would block ZooKeeper before this one.
+        if let Some(marker) = old_unit.map(|unit| self.marker(unit))
+            && marker.exists()
+        {
+            fs::remove_file(&marker).with_context(|| cannot(&marker))?;
+        }
         written.into_iter().try_for_each(AtomicFile::keep)?;
 
         let mut lines = vec![self.next_steps(member.as_deref())];
         lines.extend(self.other_file_system(member.as_ref().or(imported.last())));
         lines.extend(copies.iter().map(copies::FileCopy::advice));
         lines.extend(granted);
+        if let Some(unit) = old_unit {
+            lines.push(format!(
+                "once our service has run, {unit} can no longer start"
+            ));
+            let failure = systemd::reload().err();
+            lines.extend(failure.map(|error| format!("warning: {error:#}")));
+        }
         Ok(lines)
     }
 
@@ -185,7 +203,15 @@ impl Settings {
 }
 
 /// The data directory, if it belongs to a cluster. ZooKeeper's files are out of date then.
-fn data_of_member(settings: &Settings) -> Option<PathBuf> {
-    let data = absolute(settings.given("data")?).ok()?;
-    Identity::read(&data).ok()?.cluster.map(|_| data)
+fn data_of_member(settings: &Settings) -> anyhow::Result<Option<PathBuf>> {
+    let Some(data) = settings.given("data").map(absolute).transpose()? else {
+        return Ok(None);
+    };
+    match Identity::read(&data) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        identity => {
+            let identity = identity.with_context(|| unreadable(&data))?;
+            Ok(identity.cluster.map(|_| data))
+        }
+    }
 }

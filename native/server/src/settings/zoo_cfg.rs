@@ -124,12 +124,21 @@ impl ZooCfg {
                 draft.wrong.join("\n  ")
             );
         }
+        draft.predecessor.is_from_zoo_cfg = true;
         Ok(Self {
             settings: draft.settings,
             notes: draft.notes,
             unused_keys: draft.unused_keys,
             predecessor: draft.predecessor,
         })
+    }
+
+    /// Whether the file itself demands a login. Java's flags can do that too.
+    pub(crate) fn demands_login(path: &Path) -> anyhow::Result<bool> {
+        let values = properties::parse(&latin1::read(path)?);
+        let keys = ["sessionRequireClientSASLAuth", "enforce.auth.enabled"];
+        let mut switches = keys.into_iter().filter_map(|key| values.get(key));
+        Ok(switches.any(|value| value.eq_ignore_ascii_case("true")))
     }
 
     /// The servers that the file names.

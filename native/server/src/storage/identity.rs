@@ -23,6 +23,8 @@ pub(super) const PREVIOUS_VERSION: u32 = 2;
 /// The version that releases up to 0.1.2 read. It is written for as long as they may start.
 pub(super) const OLD_VERSION: u32 = 1;
 
+const NOT_A_DIRECTORY: &str = "it is a file, not a directory";
+
 /// What to do about a data directory that has lost something.
 pub(crate) fn start_anew() -> String {
     format!(
@@ -202,6 +204,13 @@ impl Identity {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 refuse_nested(path).map(|()| None)
             }
+            Err(_) if path.is_file() => Err(io::Error::other(NOT_A_DIRECTORY)),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Err(io::Error::new(
+                error.kind(),
+                format!(
+                    "{error}; make the server's user the owner of all its files, with chown -R"
+                ),
+            )),
             // A server without a cluster has promised nothing, so its ID can still be corrected.
             Ok(empty)
                 if empty.cluster.is_none()
@@ -281,7 +290,7 @@ impl DataDir {
     /// If the directory cannot be created, holds files of another program, or is used by another process.
     pub fn lock(path: &Path) -> io::Result<Self> {
         if path.exists() && !path.is_dir() {
-            return Err(io::Error::other("it is a file, not a directory"));
+            return Err(io::Error::other(NOT_A_DIRECTORY));
         }
         refuse_nested(path)?;
         create_directory(path)?;

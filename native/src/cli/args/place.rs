@@ -1,5 +1,6 @@
 //! Which member and which data directory a command means. The server's own settings can say it, so that nobody has to guess.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -44,6 +45,18 @@ impl SettingsFiles {
         Ok(self.merge(Settings::default(), ZooCfg::place)?.0)
     }
 
+    /// The data directory of a server with these flags, if they and the files name one.
+    pub(crate) fn data(&self, flags: &Settings) -> Option<PathBuf> {
+        let merged = || Some(self.merge(flags.clone(), ZooCfg::place).ok()?.0);
+        let data = |settings: &Settings| settings.given("data").map(PathBuf::from);
+        data(flags).or_else(|| data(&merged()?))
+    }
+
+    /// The values of `--config` and `--zoo-cfg`.
+    pub(crate) fn paths(&self) -> [Option<&Path>; 2] {
+        [self.config.as_deref(), self.zoo_cfg.as_deref()]
+    }
+
     fn merge(
         &self,
         flags: Settings,
@@ -62,15 +75,25 @@ impl SettingsFiles {
         flags: Settings,
         read: impl FnOnce(&Settings, Option<&Path>, &Surroundings) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
+        let text = |text: OsString| text.to_string_lossy().into_owned();
+        let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
+        self.with_variables(flags, variables.collect(), read)
+    }
+
+    /// The same in the environment of another process.
+    pub(crate) fn with_variables<T>(
+        &self,
+        flags: Settings,
+        variables: BTreeMap<String, String>,
+        read: impl FnOnce(&Settings, Option<&Path>, &Surroundings) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
         let settings = flags.over_file(self.config.as_ref())?;
         ensure!(
             !settings.is_pinned() || self.zoo_cfg.is_none(),
             "the settings in --config are pinned, and replace ZooKeeper's: unset --zoo-cfg"
         );
-        let text = |text: OsString| text.to_string_lossy().into_owned();
-        let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
         let around = Surroundings {
-            variables: variables.collect(),
+            variables,
             ignored: &self.zoo_cfg_ignore,
             given: &|name| settings.given(name).map(str::to_owned),
         };

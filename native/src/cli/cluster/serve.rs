@@ -1,5 +1,6 @@
 //! `otterkeeper serve`: collects the settings of one member from flags and files, and runs it.
 
+mod check;
 mod variables;
 
 use core::net::SocketAddr;
@@ -43,12 +44,7 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
         ExitCode::from(MISUSED)
     };
     if args.check {
-        let verdict = args
-            .files
-            .with_sources(args.settings, |given, zoo_cfg, around| {
-                args.review.run(given, zoo_cfg, around, follower)
-            });
-        return match verdict {
+        return match check::verdict(args, follower) {
             Ok(text) => {
                 write!(stdout(), "{text}")?;
                 Ok(ExitCode::SUCCESS)

@@ -32,7 +32,8 @@ To go back to ZooKeeper:
 2. On every member, run `systemctl disable --now otterkeeper`, or disable whatever else starts it. Move its data directory and its settings aside, so that a later swap works. Stop any ZooKeeper server that still runs.
 3. On every ZooKeeper server, move version-2 out of dataDir and out of dataLogDir. Keep myid.
 4. Copy the exported version-2 into every server's dataDir, and make ZooKeeper's user its owner.
-5. Run `systemctl enable zookeeper` and `systemctl start zookeeper`, then start the clients.
+5. Delete otterkeeper.conf from the drop-ins of ZooKeeper's unit, and point the units that depend on ours back at it.
+6. Run `systemctl enable zookeeper` and `systemctl restart zookeeper`, then start the clients.
 The commands are in docs/from-zookeeper.md#back-to-zookeeper.";
 
 /// Save a point-in-time copy of a subtree as JSON Lines, for use with `import`.

@@ -33,6 +33,10 @@ pub(crate) struct Args {
     /// A ZooKeeper server that is permanently down, so that the take-over does not wait for its ports to refuse connections.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     dead: Vec<u64>,
+    /// Allow the take-over although ZooKeeper demands a login, or the tree has `sasl` ACLs, and a
+    /// member has no such login.
+    #[arg(long)]
+    accept_login_loss: bool,
     #[command(flatten)]
     serve: serve::Args,
 }
@@ -59,6 +63,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         client_addresses: args.client_address,
         dead: args.dead,
         take_over: args.take_over,
+        accepts_login_loss: args.accept_login_loss,
     };
     let follower = source.prepare(&server, args.serve.check)?;
     serve::run(args.serve, Some(follower))

@@ -19,6 +19,7 @@ use crate::zookeeper::java::servers;
 use crate::zookeeper::swap::service::install_package;
 
 pub(super) const ZOO_CFG: &str = "/etc/zookeeper/conf/zoo.cfg";
+const SAVED: &str = "/etc/otterkeeper/mirror.toml";
 const RULE: &str = "iptables -I INPUT -p tcp --dport 2181 -j REJECT --reject-with tcp-reset";
 
 /// How a site differs from ZooKeeper's defaults.
@@ -29,7 +30,7 @@ pub(super) struct Site {
     pub(super) has_secure_port: bool,
     /// More lines of `zoo.cfg`.
     pub(super) keys: String,
-    /// `SERVER_JVMFLAGS`.
+    /// The flags on ZooKeeper's command line, which no file or variable shows.
     pub(super) java: Vec<String>,
     /// The variables of the operator's shell.
     pub(super) operator: Vec<(&'static str, String)>,
@@ -71,12 +72,10 @@ impl Machines {
             (":2888:3888", format!(":{quorum}:{election}")),
             (":2888", format!(":{quorum}")),
             ("10.0.0.", "127.0.10.".into()),
+            (r"10\.0\.0\.", r"127\.0\.10\.".into()),
             ("10.0.1.", "127.0.11.".into()),
         ];
         let mut operator = Operator::new(addresses.map(|(from, to)| (from.into(), to)).into());
-        operator
-            .variables
-            .push(("SERVER_JVMFLAGS", site.java.join(" ")));
         operator.access.extend(site.operator.clone());
         fs::write(operator.home().join("hosts"), "127.0.0.1 localhost\n").expect("there is room");
         let mut machines = Self {
@@ -146,7 +145,7 @@ impl Machines {
     pub(super) fn connect_string(&self) -> String {
         let mut all = Vec::from(OLD.map(|machine| self.at(machine, self.ports[1])));
         if !self.doors.is_empty() {
-            all.extend(NEW.map(|machine| self.at(machine, self.ports[0])));
+            all.extend(self.new_client_addresses());
         }
         all.join(",")
     }
@@ -172,12 +171,12 @@ impl Machines {
 
     /// The last step after a mirror, without the page's `chown`: all machines have one user here.
     pub(super) fn hand_over_to_the_service(&mut self) {
-        for (id, machine) in (1..).zip(NEW) {
+        for machine in NEW {
             for line in [
-                "systemctl disable --now otterkeeper",
                 &format!(
-                    "otterkeeper serve --zoo-cfg {ZOO_CFG} --id {id} --check --save {SETTINGS}"
+                    "otterkeeper serve --data /var/lib/zookeeper/otterkeeper --check --save {SETTINGS}"
                 ),
+                "systemctl disable --now otterkeeper",
                 "mv -T /var/lib/zookeeper/otterkeeper /var/lib/otterkeeper/data",
                 "systemctl enable --now otterkeeper",
             ] {
@@ -185,6 +184,27 @@ impl Machines {
             }
             self.wait_for_voters();
         }
+    }
+
+    /// Gives a new machine the files that the check has saved on its old one.
+    fn copy_saved_settings(&self, new: Machine) {
+        let old = new - NEW[0] + OLD[0];
+        let [from, to] = [old, new].map(|id| format!("{}/{id}/", self.operator.home().display()));
+        let saved = self.operator.on(old, SAVED);
+        let folder = fs::read_dir(self.operator.on(old, "/etc/otterkeeper")).expect("it exists");
+        let files = folder
+            .flatten()
+            .map(|file| file.path().display().to_string());
+        for file in files.filter(|file| file.starts_with(&saved)) {
+            let (copy, text) = (file.replace(&from, &to), fs::read_to_string(&file));
+            fs::copy(&file, &copy).expect("there is room");
+            fs::write(copy, text.expect("it is text").replace(&from, &to)).expect("there is room");
+        }
+    }
+
+    /// Where clients reach the new machines.
+    pub(super) fn new_client_addresses(&self) -> [String; 3] {
+        NEW.map(|machine| self.at(machine, self.ports[0]))
     }
 
     fn type_line(&mut self, machine: Machine, line: &str) -> String {
@@ -196,7 +216,7 @@ impl Machines {
             "systemctl disable --now otterkeeper" => self.operator.stop(machine),
             // These machines never reboot.
             "systemctl enable zookeeper" | "systemctl disable zookeeper" => {}
-            "systemctl start zookeeper" => self.start_zookeeper(machine),
+            "systemctl restart zookeeper" => self.start_zookeeper(machine),
             "systemctl stop zookeeper" => {
                 let mut said = String::new();
                 // The operator stops ZooKeeper once the take-over has reported.
@@ -208,12 +228,17 @@ impl Machines {
                 server.end_with(Signal::TERM);
                 return said;
             }
+            _ if line.starts_with("sed ") && line.ends_with(SAVED) => {
+                self.copy_saved_settings(machine);
+                return self.operator.type_line(machine, line);
+            }
             RULE => self.doors[&machine].close(),
             "otterkeeper cluster take-over" => {
                 self.wait_for_voters();
                 let command = self.operator.spawn(machine, line);
                 let is_ready = |log: &String| {
-                    let mut obstacles = log.lines().last().unwrap_or_default().split("; ");
+                    let last = log.lines().rfind(|line| line.starts_with("waiting"));
+                    let mut obstacles = last.unwrap_or_default().split("; ");
                     obstacles.all(|obstacle| obstacle.ends_with("not closed"))
                 };
                 wait_until("only open ports are left", || command.log(), is_ready);

@@ -1,4 +1,4 @@
-//! The same moves at sites with TLS and Kerberos.
+//! The same moves at sites with TLS and logins.
 
 use std::fs;
 use std::path::Path;
@@ -6,6 +6,7 @@ use std::process::Command;
 
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::kdc::{Kdc, REALM};
+use otterkeeper_tests::process::temp_folder;
 
 use super::machines::{Machines, Site};
 use super::{MIRROR, SWAP, go_back, move_over};
@@ -150,4 +151,50 @@ fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
         ..Site::default()
     };
     move_securely(MIRROR, site, &credentials);
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn a_mirror_keeps_the_login_that_only_javas_flags_demand() {
+    let folder = temp_folder();
+    let jaas = |section: &str, options: &str| {
+        let file = folder.path().join(section);
+        let module = "org.apache.zookeeper.server.auth.DigestLoginModule";
+        fs::write(
+            &file,
+            format!("{section} {{ {module} required {options}; }};"),
+        )
+        .unwrap();
+        vec![
+            format!("-Djava.security.auth.login.config={}", file.display()),
+            "-Dzookeeper.fips-mode=false".to_owned(),
+        ]
+    };
+    let mut server = jaas("Server", r#"user_ann="secret""#);
+    server.push("-Dzookeeper.sessionRequireClientSASLAuth=true".into());
+    let mut client = jaas("Client", r#"username="ann" password="secret""#);
+    client.push("-Dzookeeper.sasl.client=true".into());
+    let mut machines = Machines::start(&Site {
+        has_firewall: true,
+        keys: "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n".into(),
+        java: server,
+        ..Site::default()
+    });
+    let is_served = |machines: &Machines, server: &str, flags: &[String]| {
+        let mut shell = machines.java();
+        shell.args(flags).arg("org.apache.zookeeper.ZooKeeperMain");
+        let output = shell.args(["-server", server, "ls", "/"]).output();
+        String::from_utf8_lossy(&output.expect("Java runs").stdout).contains("zookeeper]")
+    };
+    let needs_login = |machines: &Machines, server: &str| {
+        assert!(is_served(machines, server, &client), "{server}");
+        assert!(!is_served(machines, server, &[]), "{server}");
+    };
+    needs_login(&machines, &machines.old_client_addresses()[0]);
+    move_over(&mut machines, MIRROR, &client).assert_sessions_survived();
+    for server in machines.new_client_addresses() {
+        needs_login(&machines, &server);
+    }
+    machines.hand_over_to_the_service();
+    needs_login(&machines, &machines.new_client_addresses()[0]);
 }

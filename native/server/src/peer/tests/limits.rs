@@ -7,7 +7,7 @@ use std::path::Path;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{
-    Cluster, Founder, Greeting, Import, Origin, Position, Process, Report, Uid,
+    Cluster, Founder, Greeting, Import, Logins, Origin, Position, Process, Report, Uid,
 };
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
@@ -100,6 +100,7 @@ fn largest_hello() -> Hello {
         auto_join: false,
         cluster_id: Some(uid),
         promise: Span(u64::MAX),
+        logins: Some(Logins::default()),
         supports: u32::MAX,
         joins: false,
         report: Some(Report::Data {

@@ -38,6 +38,7 @@ pub(super) fn grant(user: &User, folders: &[PathBuf]) -> anyhow::Result<Option<S
         let files = named.canonicalize().unwrap_or_else(|_| named.clone());
         for above in named.ancestors().skip(1).chain(files.ancestors().skip(1)) {
             if !permits(user, above, SEARCH) && !changed.iter().any(|it| it == above) {
+                check_masks(&getfacl(&[], above)?, "rwx", above)?;
                 setfacl(&["-m", &format!("u:{name}:x")], above)?;
                 changed.push(above.to_owned());
             }
@@ -48,11 +49,13 @@ pub(super) fn grant(user: &User, folders: &[PathBuf]) -> anyhow::Result<Option<S
         let entries = fs::read_dir(&files).with_context(|| unreadable(&files))?;
         let mut paths = entries.flatten().map(|it| it.path());
         if !permits(user, &files, READ | SEARCH) || paths.any(|it| !permits(user, &it, READ)) {
-            // The default entry covers the files that ZooKeeper creates until it stops.
-            setfacl(
-                &["-RP", "-m", &format!("u:{name}:rX,d:u:{name}:rX")],
-                &files,
-            )?;
+            let lists = getfacl(&["-RP"], &files)?;
+            check_masks(&lists, "rw", &files)?;
+            // The default entries cover the files that ZooKeeper creates until it stops. They
+            // replace its umask, so they must allow no more than its files do today.
+            let [group, other] = ["group", "other"].map(|class| shared_rights(&lists, class));
+            let entries = format!("u:{name}:rX,d:u:{name}:rX,d:g::{group},d:o::{other}");
+            setfacl(&["-RP", "-m", &entries], &files)?;
             changed.push(files);
         }
     }
@@ -61,14 +64,56 @@ pub(super) fn grant(user: &User, folders: &[PathBuf]) -> anyhow::Result<Option<S
         .then(|| format!("added {name} to the ACL of {changed}, so that it can read the data")))
 }
 
+/// `r` if every file lets this class of users read it. The first list is that of the directory.
+fn shared_rights(lists: &str, class: &str) -> &'static str {
+    let files = Vec::from_iter(lists.split_terminator("\n\n").skip(1));
+    let entry = format!("{class}::r");
+    let has_entry = |list: &&str| list.lines().any(|line| line.starts_with(&entry));
+    if !files.is_empty() && files.iter().all(has_entry) {
+        "r"
+    } else {
+        "-"
+    }
+}
+
+/// `setfacl` widens the mask of an ACL, so no entry may owe the lack of these rights to the mask.
+fn check_masks(lists: &str, rights: &str, path: &Path) -> anyhow::Result<()> {
+    for (entry, effective) in lists
+        .lines()
+        .filter_map(|line| line.split_once("#effective:"))
+    {
+        let granted = entry.rsplit(':').next().unwrap_or_default();
+        ensure!(
+            !rights.contains(|right| granted.contains(right) && !effective.contains(right)),
+            "{}, and adding it to the ACL would also enable the masked entry {}: remove that entry \
+             with setfacl",
+            refusal(path),
+            entry.trim()
+        );
+    }
+    Ok(())
+}
+
+fn getfacl(flags: &[&str], path: &Path) -> anyhow::Result<String> {
+    run("getfacl", flags, path)
+}
+
 fn setfacl(flags: &[&str], path: &Path) -> anyhow::Result<()> {
-    let refusal = format!("the service cannot read {}", path.display());
-    let output = Command::new("setfacl").args(flags).arg(path).output();
-    let output = output.with_context(|| format!("{refusal}: install setfacl, or use chmod"))?;
+    run("setfacl", flags, path).map(drop)
+}
+
+fn run(program: &str, flags: &[&str], path: &Path) -> anyhow::Result<String> {
+    let refusal = refusal(path);
+    let output = Command::new(program).args(flags).arg(path).output();
+    let output = output.with_context(|| format!("{refusal}: install {program}, or use chmod"))?;
     ensure!(
         output.status.success(),
         "{refusal}: allow that with chmod ({})",
         String::from_utf8_lossy(&output.stderr).trim()
     );
-    Ok(())
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+fn refusal(path: &Path) -> String {
+    format!("the service cannot read {}", path.display())
 }

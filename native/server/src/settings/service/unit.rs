@@ -13,9 +13,13 @@ use crate::os::atomic_file::AtomicFile;
 /// The unit's `PrivateTmp` and `ProtectHome` hide these.
 const HIDDEN: [&str; 5] = ["/tmp", "/var/tmp", "/home", "/root", "/run/user"];
 
+/// The service's data directory, below the root.
+pub(super) const DATA: &str = "var/lib/otterkeeper/data";
+const UNITS: &str = "etc/systemd/system";
+
 pub(crate) struct Service {
     /// Where the package is installed: `/`, except in tests.
-    root: PathBuf,
+    pub(crate) root: PathBuf,
     pub(super) settings: PathBuf,
     /// The only folder that the service can write to.
     pub(super) state: PathBuf,
@@ -39,22 +43,22 @@ impl Service {
     }
 
     pub(super) fn data(&self) -> PathBuf {
-        self.state.join("data")
+        self.root.join(DATA)
     }
 
-    /// The settings file as the package ships it.
-    pub(super) fn sample(&self) -> Option<Vec<u8>> {
-        fs::read(self.root.join("usr/share/otterkeeper/otterkeeper.toml")).ok()
-    }
-
-    /// Begins a file that the service can read but not change. Others can read only the drop-in.
+    /// Begins a file that the service can read but not change. Others can read only drop-ins.
     pub(super) fn fill(&self, path: &Path, bytes: &[u8]) -> io::Result<AtomicFile> {
+        if let Some(folder) = path.parent().filter(|folder| !folder.exists()) {
+            fs::create_dir_all(folder)?;
+            // The service must be able to enter it, whatever the umask is.
+            fs::set_permissions(folder, Permissions::from_mode(0o755))?;
+        }
         let mut new = if path.exists() {
             AtomicFile::replace(path)?
         } else {
             AtomicFile::create(path)?
         };
-        let mode = if path == self.drop_in_path() {
+        let mode = if path.starts_with(self.root.join(UNITS)) {
             0o644
         } else {
             0o640
@@ -65,14 +69,52 @@ impl Service {
         Ok(new)
     }
 
-    pub(super) fn drop_in_path(&self) -> PathBuf {
-        self.root
-            .join("etc/systemd/system/otterkeeper.service.d/zookeeper.conf")
+    /// The paths and texts of the drop-ins with which the service can import these directories, and
+    /// blocks ZooKeeper's unit once it has run.
+    pub(super) fn drop_ins(
+        &self,
+        folders: &[PathBuf],
+        old_unit: Option<&str>,
+    ) -> anyhow::Result<Vec<(PathBuf, String)>> {
+        let (mut own, mut files) = (self.mounts(folders)?, Vec::new());
+        let units = self.root.join(UNITS);
+        if let Some(unit) = old_unit {
+            // A drop-in also applies through an alias, and `%N` is then the name of our own unit.
+            let text = format!(
+                "# Otterkeeper replaces this server, which would serve old data. To go back, see\n\
+                 # /usr/share/doc/otterkeeper/docs/from-zookeeper.md.\n\
+                 [Unit]\nConditionPathExists=!{}\n",
+                self.marker("%N").display()
+            );
+            files.push((units.join(format!("{unit}.d/otterkeeper.conf")), text));
+            let marker = self
+                .marker(unit)
+                .display()
+                .to_string()
+                .replace('\\', "\\\\");
+            own += &format!("ExecStartPost=-+touch \"{marker}\"\n");
+            own += &format!("ExecStartPost=-+sync \"{marker}\"\n");
+        }
+        if !own.is_empty() {
+            let text = format!(
+                "# For the swap. Delete this file once ZooKeeper is gone.\n[Service]\n{own}"
+            );
+            files.push((units.join("otterkeeper.service.d/zookeeper.conf"), text));
+        }
+        Ok(files)
     }
 
-    /// An addition to the unit that reveals these directories, if its sandbox hides any. Debian's
-    /// `zoo.cfg` has its `dataDir` in `/tmp`.
-    pub(super) fn drop_in(&self, folders: &[PathBuf]) -> anyhow::Result<Option<String>> {
+    /// The file whose existence blocks a unit. Beside the settings, it survives the loss of the
+    /// data's disk, and moves aside with them.
+    pub(super) fn marker(&self, unit: &str) -> PathBuf {
+        let name = unit.trim_end_matches(".service");
+        self.settings
+            .with_added_extension(format!("replaces-{name}"))
+    }
+
+    /// The lines that reveal these directories, if the unit's sandbox hides any. Debian's `zoo.cfg`
+    /// has its `dataDir` in `/tmp`.
+    fn mounts(&self, folders: &[PathBuf]) -> anyhow::Result<String> {
         let mut mounts = String::new();
         for folder in folders {
             let is_hidden = |path: &PathBuf| {
@@ -93,11 +135,10 @@ impl Service {
             );
             mounts += &format!("BindReadOnlyPaths=\"-{path}\"\n");
         }
-        let text = format!(
-            "# Lets the service import ZooKeeper's data. Delete this file afterwards.\n\
-             [Service]\nProtectHome=tmpfs\n{mounts}"
-        );
-        Ok((!mounts.is_empty()).then_some(text))
+        if !mounts.is_empty() {
+            mounts.insert_str(0, "ProtectHome=tmpfs\n");
+        }
+        Ok(mounts)
     }
 }
 

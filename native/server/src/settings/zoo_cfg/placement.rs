@@ -5,7 +5,7 @@ use std::fs;
 
 use super::server_line::ServerLine;
 use super::{ZooServer, java_properties};
-use crate::os::java_process::JavaProcess;
+use crate::os::process::ServerProcess;
 
 /// What the process's own files say, whatever the operator has passed to the check.
 pub(crate) struct Placement {
@@ -25,7 +25,7 @@ impl Placement {
     ///
     /// # Errors
     /// If its files cannot be read.
-    pub(super) fn read(process: &JavaProcess, file: &str, conf: &str) -> Result<Self, String> {
+    pub(super) fn read(process: &ServerProcess, file: &str, conf: &str) -> Result<Self, String> {
         let pid = process.pid;
         let read = |path: &str| {
             let bytes = fs::read(process.resolve(path));

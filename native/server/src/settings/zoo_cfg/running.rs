@@ -9,14 +9,14 @@ use super::launchers::{OF_JAVA, words};
 use super::placement::Placement;
 use super::{argument_file, jaas};
 use crate::api::zookeeper::four_letter_words::Allowed;
-use crate::os::java_process::JavaProcess;
+use crate::os::process::ServerProcess;
 
 const WHITELIST: &str = "4lw.commands.whitelist";
 /// What 3.4 answers by default. Before 3.4.10, it also answered `wchc` and `wchp`.
 const WORDS_OF_3_4: &str = "conf,cons,crst,dump,envi,isro,mntr,ruok,srst,srvr,stat,wchs";
 
 pub(crate) struct Running {
-    pub(crate) process: JavaProcess,
+    pub(crate) process: ServerProcess,
     /// The settings file that it was started with, as it names it.
     pub(crate) name: String,
     /// Where the check reads that file.
@@ -32,12 +32,12 @@ pub(crate) struct Running {
 
 /// The arguments of a process, with those in the files that they name.
 struct Arguments<'a> {
-    process: &'a JavaProcess,
+    process: &'a ServerProcess,
     doubts: Vec<String>,
 }
 
 impl<'a> Arguments<'a> {
-    fn new(process: &'a JavaProcess) -> Self {
+    fn new(process: &'a ServerProcess) -> Self {
         let doubts = Vec::new();
         Self { process, doubts }
     }
@@ -82,7 +82,7 @@ impl<'a> Arguments<'a> {
 
 impl Running {
     /// The settings file of a process, which every launcher passes as the last argument.
-    pub(crate) fn settings_file(process: &JavaProcess) -> Option<String> {
+    pub(crate) fn settings_file(process: &ServerProcess) -> Option<String> {
         let last = Arguments::new(process).command_line().pop();
         last.filter(|it| !it.ends_with(".jar") && process.resolve(it).is_file())
     }
@@ -91,7 +91,7 @@ impl Running {
     ///
     /// # Errors
     /// If its settings file cannot be read.
-    pub(crate) fn new(process: JavaProcess, conf: &str) -> Result<Self, String> {
+    pub(crate) fn new(process: ServerProcess, conf: &str) -> Result<Self, String> {
         let origin = format!("process {}", process.pid);
         let name = Self::settings_file(&process)
             .ok_or_else(|| format!("{origin} names no settings file that exists"))?;

@@ -26,6 +26,10 @@ pub(super) struct Args {
     /// Take over although ZooKeeper is permanently lost. Its last writes may be missing.
     #[arg(long)]
     zookeeper_lost: bool,
+    /// Take over although ZooKeeper demands a login, or the tree has `sasl` ACLs, and a member has
+    /// no such login.
+    #[arg(long)]
+    accept_login_loss: bool,
 }
 
 pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
@@ -80,10 +84,11 @@ impl Args {
     async fn ask(&self, server: &str, method: &str) -> Result<TakeOver, Failed> {
         let access = &self.operator.servers.access;
         let failed = |code, why: &str| Failed(code, format!("{server}: {why}"));
-        let query = if self.zookeeper_lost && method == "POST" {
-            "?zookeeper_lost"
-        } else {
-            ""
+        let query = match (method, self.zookeeper_lost, self.accept_login_loss) {
+            ("POST", true, true) => "?zookeeper_lost&accept_login_loss",
+            ("POST", true, false) => "?zookeeper_lost",
+            ("POST", false, true) => "?accept_login_loss",
+            _ => "",
         };
         match exchange(access, server, method, &format!("/api/v1/take-over{query}")).await {
             Ok((200, body)) => serde_json::from_str(&body).map_err(|_| failed(1, &said(&body))),

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use otterkeeper_node::lifecycle::{
-    Greeting, Input, Intent, Lifecycle, Output, Process, Record, Settings, Status, Uid,
+    Greeting, Input, Intent, Lifecycle, Logins, Output, Process, Record, Settings, Status, Uid,
 };
 
 use super::probes::Probe;
@@ -33,6 +33,7 @@ pub(super) struct Server {
     pub(super) command: Intent,
     pub(super) listed: Vec<NodeId>,
     pub(super) cluster_id: Option<Uid>,
+    pub(super) logins: Logins,
     pub(super) record: Option<Record>,
     /// Its disk while no node runs.
     pub(super) disk: Disk,
@@ -68,6 +69,7 @@ impl Server {
             command: Intent::Serve,
             listed: Vec::new(),
             cluster_id: None,
+            logins: Logins::default(),
             record: None,
             disk: Disk::new(FAST_DISK),
             is_old_copy: false,
@@ -124,6 +126,7 @@ impl World {
             joins: !server.listed.contains(&id),
             is_learner: self.wanted.get(&id) == Some(&MemberRole::Learner),
             cluster_id: server.cluster_id,
+            logins: server.logins,
             discovery: Span::from_ms(1_000),
             auto_join: self.auto_join.then_some(Span::from_ms(3_000)),
             promise: config.promise(),

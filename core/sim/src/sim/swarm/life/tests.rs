@@ -1,6 +1,6 @@
 //! The models around the servers must not fail a correct cluster.
 
-use otterkeeper_node::lifecycle::{Input, Wish};
+use otterkeeper_node::lifecycle::{Input, Logins, Wish};
 
 use super::network::ends;
 use super::operator::mirror;
@@ -79,6 +79,46 @@ fn a_restarted_takeover_is_held_to_its_new_warning() {
             !world.writes.is_empty()
         })
     });
+}
+
+#[test]
+fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
+    let [demand, acls] = [(true, false), (false, true)].map(|(is_required, has_sasl)| Logins {
+        is_required,
+        has_sasl,
+    });
+    let [home, other] = [SERVERS[0], SERVERS[1]];
+    for (needed, lacking, fence, wish, is_accepted) in [
+        (demand, home, Fence::Closed, Wish::Requested, true),
+        (demand, other, Fence::Lost, Wish::Forced, true),
+        (acls, other, Fence::Closed, Wish::Ordered, false),
+    ] {
+        succeeds(|world| {
+            world.want_founders(&[home, other]);
+            let mut zookeeper = ZooKeeper::new(Fence::Open);
+            zookeeper.logins = needed;
+            world.zookeeper = Some(zookeeper);
+            let complete = if lacking == home { other } else { home };
+            world.server_mut(complete).logins = needed;
+            world.server_mut(home).command = mirror();
+            world.work_for(Span::from_ms(10_000))?;
+            world.zookeeper.as_mut().ok_or(Over)?.fence = fence;
+            world.tell(home, Input::Wish(wish));
+            world.work_for(Span::from_ms(5_000))?;
+            let run = world.server(home).run.as_ref().ok_or(Over)?;
+            let obstacles = &run.life.take_over().obstacles;
+            let cause = alloc::format!("member {lacking} has no such login");
+            assert!(obstacles.concat().contains(&cause), "{obstacles:?}");
+            assert!(world.writes.is_empty());
+            if is_accepted {
+                world.tell(home, Input::AcceptLoginLoss(true));
+            } else {
+                world.kill(lacking);
+                world.server_mut(lacking).logins = needed;
+            }
+            world.work_until(|world| !world.writes.is_empty())
+        });
+    }
 }
 
 #[test]

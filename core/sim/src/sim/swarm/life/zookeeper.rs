@@ -6,7 +6,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use otterkeeper_node::lifecycle::{
-    Held, Input, Observation, PortState, PortTest, Position, Report, Survey, Task, ZooKeeperFiles,
+    Held, Input, Logins, Observation, PortState, PortTest, Position, Report, Survey, Task,
+    ZooKeeperFiles,
 };
 
 use super::{START, World};
@@ -27,6 +28,8 @@ pub(super) struct ZooKeeper {
     /// The last acknowledged write, which is the `mzxid` of the znode.
     pub(super) zxid: u64,
     pub(super) fence: Fence,
+    /// The logins that its clients rely on.
+    pub(super) logins: Logins,
     /// How far the files of each server go, for a swap.
     pub(super) files: BTreeMap<NodeId, u64>,
     /// The last zxid of a take-over that said that it lacked evidence.
@@ -109,10 +112,11 @@ fn changes(version: i32, zxid: u64, is_last: bool) -> Admin {
 }
 
 impl ZooKeeper {
-    pub(super) const fn new(fence: Fence) -> Self {
+    pub(super) fn new(fence: Fence) -> Self {
         Self {
             zxid: 10,
             fence,
+            logins: Logins::default(),
             files: BTreeMap::new(),
             unproven: None,
             commits_at: None,
@@ -235,12 +239,14 @@ impl World {
         );
         if test.state == PortState::Open {
             seen.open.entry(1).or_default().insert(PORT.into());
+            seen.demand_login |= zookeeper.logins.is_required;
         }
         let survey = Some(Survey {
             tests: Vec::from([test]),
             is_complete: true,
             seen,
-            doubts: Vec::new(),
+            has_sasl_acls: zookeeper.logins.has_sasl,
+            ..Survey::default()
         });
         let is_lost = zookeeper.fence == Fence::Lost;
         if !is_lost && !follower.has_backlog {

@@ -14,14 +14,16 @@ use crate::driver::budget;
 /// `POST /api/v1/take-over` requests the take-over, and says how far it is.
 pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
-    Params(TakeOverQuery { zookeeper_lost }): Params<TakeOverQuery>,
+    Params(query): Params<TakeOverQuery>,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async move |site, hub| {
-        let wish = if zookeeper_lost {
+        let wish = if query.zookeeper_lost {
             Wish::Forced
         } else {
             Wish::Requested
         };
+        let consent = Input::AcceptLoginLoss(query.accept_login_loss);
+        site.peers.life().tell_and_wait(consent).await;
         site.peers.life().tell_and_wait(Input::Wish(wish)).await;
         let mut report = reply(site.peers.life().take_over())?;
         let memory = hub.with_view(|view| memory::usage(site.peers.budget(), view));

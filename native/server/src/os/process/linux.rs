@@ -1,4 +1,4 @@
-//! Reads Java processes from `/proc`.
+//! Reads processes from `/proc`.
 
 use core::net::SocketAddr;
 use core::ops::RangeInclusive;
@@ -6,7 +6,6 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
-use std::path::Path;
 use std::time::SystemTime;
 
 use nix::unistd::{geteuid, setfsgid, setfsuid};
@@ -14,20 +13,19 @@ use otterkeeper_client::steady_time;
 use procfs::net::{TcpState, tcp, tcp6};
 use procfs::process::{FDTarget, Process, all_processes};
 
-use super::{Hidden, JavaProcess};
+use super::{Hidden, ServerProcess};
 use crate::os::Owner;
 
 const DEFAULT_EPHEMERAL_PORTS: RangeInclusive<u16> = 32768..=60999;
 
-pub(super) fn all() -> (Vec<JavaProcess>, Vec<Hidden>) {
+pub(super) fn matching(is_wanted: fn(&[String]) -> bool) -> (Vec<ServerProcess>, Vec<Hidden>) {
     let tables = [tcp(), tcp6()].into_iter().flatten().flatten();
     let listening = tables.filter(|it| it.state == TcpState::Listen);
     let listening = BTreeMap::from_iter(listening.map(|it| (it.inode, it.local_address)));
     let (mut visible, mut hidden) = (Vec::new(), Vec::new());
     for process in all_processes().into_iter().flatten().flatten() {
         let arguments = arguments(process.pid);
-        let program = arguments.first().map(Path::new);
-        if !program.is_some_and(|it| it.ends_with("java")) {
+        if !is_wanted(&arguments) {
             continue;
         }
         let Ok(status) = process.status() else {
@@ -62,21 +60,25 @@ fn read(
     owner: Owner,
     arguments: &[String],
     listening: &BTreeMap<u64, SocketAddr>,
-) -> Option<JavaProcess> {
+) -> Option<ServerProcess> {
     let text = |text: OsString| text.to_string_lossy().into_owned();
     let variables = process.environ().ok()?.into_iter();
-    let files = process.fd().ok()?.flatten();
-    let sockets = files.filter_map(|file| match file.target {
-        FDTarget::Socket(inode) => listening.get(&inode).copied(),
-        _ => None,
-    });
-    Some(JavaProcess {
+    let (mut sockets, mut open_files) = (Vec::new(), Vec::new());
+    for file in process.fd().ok()?.flatten() {
+        match file.target {
+            FDTarget::Socket(inode) => sockets.extend(listening.get(&inode)),
+            FDTarget::Path(path) => open_files.push(path),
+            _ => {}
+        }
+    }
+    Some(ServerProcess {
         pid: process.pid,
         owner,
         arguments: arguments.to_vec(),
         variables: variables.map(|(key, it)| (text(key), text(it))).collect(),
         directory: process.cwd().ok()?,
-        sockets: sockets.collect(),
+        sockets,
+        open_files,
         ephemeral_ports: ephemeral_ports().unwrap_or(DEFAULT_EPHEMERAL_PORTS),
         started: started(process)?,
     })

@@ -1,5 +1,5 @@
-//! The Java processes of this machine. Only Linux reveals them, and all but their arguments only to
-//! their own user or to root.
+//! The servers that run on this machine. Only Linux reveals them, and all but their arguments only
+//! to their own user or to root.
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -16,7 +16,7 @@ use super::Owner;
 
 /// It does not implement `Debug`, because arguments and variables may hold secrets.
 #[cfg_attr(not(target_os = "linux"), allow(dead_code))]
-pub(crate) struct JavaProcess {
+pub(crate) struct ServerProcess {
     pub(crate) pid: i32,
     pub(crate) owner: Owner,
     pub(crate) arguments: Vec<String>,
@@ -24,23 +24,33 @@ pub(crate) struct JavaProcess {
     /// Its working directory, as it names it.
     pub(crate) directory: PathBuf,
     pub(crate) sockets: Vec<SocketAddr>,
+    pub(crate) open_files: Vec<PathBuf>,
     /// The ports from which the system chooses for a socket that asks for any.
     pub(crate) ephemeral_ports: RangeInclusive<u16>,
     started: SystemTime,
 }
 
-/// A Java process that shows nothing but its arguments.
+/// A process that shows nothing but its arguments.
 #[cfg_attr(not(target_os = "linux"), allow(dead_code))]
 pub(crate) struct Hidden {
     pub(crate) pid: i32,
     pub(crate) arguments: Vec<String>,
 }
 
-impl JavaProcess {
-    /// Those that listen on a port, and those that may.
-    pub(crate) fn all() -> (Vec<Self>, Vec<Hidden>) {
+impl ServerProcess {
+    /// The Java processes that listen on a port, and those that may.
+    pub(crate) fn java() -> (Vec<Self>, Vec<Hidden>) {
+        Self::matching(|arguments| {
+            let program = arguments.first().map(Path::new);
+            program.is_some_and(|program| program.ends_with("java"))
+        })
+    }
+
+    /// The same for any processes whose arguments pass this test.
+    #[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
+    pub(crate) fn matching(is_wanted: fn(&[String]) -> bool) -> (Vec<Self>, Vec<Hidden>) {
         #[cfg(target_os = "linux")]
-        return linux::all();
+        return linux::matching(is_wanted);
         #[cfg(not(target_os = "linux"))]
         return (Vec::new(), Vec::new());
     }
