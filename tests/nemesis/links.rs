@@ -24,7 +24,7 @@ impl Links {
             let directions = directions.clone();
             let relay = Relay::routed("127.0.0.1:0", target, move |near| {
                 // A member that has ended since is nowhere.
-                let from = sender(near)?.unwrap_or(to);
+                let from = sender(near, to)?;
                 Some([&directions[from][to], &directions[to][from]].map(Arc::clone))
             });
             relay.expect("loopback has free ports")
@@ -62,9 +62,9 @@ impl Links {
     }
 }
 
-/// The member at the other end of a connection. TLS hides what the members say of themselves, so the system is asked which
-/// process has that port. The inner `None` is a process that is no member, such as the command line.
-fn sender(near: &TcpStream) -> Option<Option<usize>> {
+/// The member at the other end of a connection to member `to`, found by its port, because TLS hides
+/// the handshake. A process that is no member, such as the command line, counts as `to`.
+fn sender(near: &TcpStream, to: usize) -> Option<usize> {
     let port = format!(":{:04X}", near.peer_addr().ok()?.port());
     let connections = fs::read_to_string("/proc/net/tcp").ok()?;
     let socket = connections.lines().find_map(|line| {
@@ -85,8 +85,8 @@ fn sender(near: &TcpStream) -> Option<Option<usize>> {
     let arguments = fs::read_to_string(process.path().join("cmdline")).ok()?;
     let Some((_, id)) = arguments.split_once("--id=") else {
         // A process that is exiting has no arguments.
-        return (!arguments.is_empty()).then_some(None);
+        return (!arguments.is_empty()).then_some(to);
     };
     let id: usize = id.split('\0').next()?.parse().ok()?;
-    Some(Some(id - 1))
+    Some(id - 1)
 }

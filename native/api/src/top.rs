@@ -19,7 +19,7 @@ pub struct TopQuery {
     #[serde(default = "usual_limit")]
     #[cfg_attr(feature = "openapi", schemars(range(min = 1, max = LONGEST_TOP)))]
     pub limit: usize,
-    /// What to sort by. `either` takes the larger of an item's shares of all requests and all bytes.
+    /// What to sort by. `either` uses an item's share of requests or of bytes, whichever is larger.
     #[serde(default)]
     pub by: Order,
 }

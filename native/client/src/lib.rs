@@ -22,7 +22,7 @@
 //! | For | Start with |
 //! |---|---|
 //! | locks | [`Client::lock`], [`Client::try_lock`], [`LockGuard::transaction`] |
-//! | elections | [`Client::lead`], [`Client::elect`], [`Client::leader`], [`Client::watch_leader`] |
+//! | elections | [`Client::lead`], [`Client::elect`], [`Client::watch_leader`] |
 //! | queues | [`Client::enqueue`], [`Client::work`], [`Client::take`], [`Client::shutdown`] |
 //! | groups | [`Client::join`], [`Client::members`] |
 //! | settings | [`Client::settings`], [`Client::update_settings`] |

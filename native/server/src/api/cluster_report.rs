@@ -1,6 +1,6 @@
-//! What people see of the whole cluster, gathered by the server that they ask. It asks each other member for its own part,
-//! over the connections that members have anyway. So one server that answers is enough. Only a report is ever
-//! relayed, and only once, so no question goes round in a circle.
+//! Reports on the whole cluster. The server that is asked collects each other member's part over
+//! the peer connections, so one reachable server is enough. Only requests for reports are relayed,
+//! and only once, so none can loop.
 //!
 //! Viewers of the cluster share one [`survey`], which runs only while there are any.
 

@@ -50,7 +50,7 @@ impl NodeHandle {
         clients
     }
 
-    /// Disconnects up to `count` sessions whose connections have one of these ages. Returns how many.
+    /// Disconnects up to `count` sessions with a connection of such an age, and returns how many.
     pub(crate) fn shed_clients(&self, count: usize, ages: RangeInclusive<Duration>) -> usize {
         let now = Instant::now();
         // An HTTP request's session has no place, and could not move.
