@@ -163,6 +163,12 @@ staged("the manual's samples run", async (stage) => {
   }
 });
 
+staged("the README's lock runs", async ({ addresses }) => {
+  const [sample] = blocks("README.md", "js");
+  const file = save("readme.mjs", sample.replace("127.0.0.1:8080", addresses.http.join()));
+  assert.match((await run(node, [file])).stdout, /fencing token \d+/);
+});
+
 staged(
   "the manual's worker survives a rate limit, quotas and a killed leader",
   async (stage) => {

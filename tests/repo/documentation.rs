@@ -104,12 +104,12 @@ fn rustdoc_cites_no_page_of_the_manual() {
 
 #[test]
 fn only_pages_for_developers_link_to_the_design_rules() {
-    let readme = Page::read(&root().join("README.md")).expect("there is a README");
+    let index = Page::read(&root().join("docs/README.md")).expect("there is an index");
     for link in ["learn", "use", "operate"]
         .iter()
-        .flat_map(|it| readme.section(it).links())
+        .flat_map(|it| index.section(it).links())
     {
-        let text = fs::read_to_string(root().join(&link)).expect("the page exists");
+        let text = fs::read_to_string(root().join("docs").join(&link)).expect("the page exists");
         assert!(!text.contains("design-rules.md"), "{link}");
     }
 }
@@ -132,18 +132,15 @@ fn paths_in_the_text_exist() {
 }
 
 #[test]
-fn the_readme_lists_every_page() {
-    let readme = Page::read(&root().join("README.md")).expect("there is a README");
-    let listed: BTreeSet<String> = readme.links().into_iter().collect();
-    for page in pages()
-        .iter()
-        .filter(|page| page.name().starts_with("docs/"))
-    {
-        assert!(
-            listed.contains(&page.name()),
-            "README.md does not list {}",
-            page.name()
-        );
+fn the_index_lists_every_page() {
+    let index = Page::read(&root().join("docs/README.md")).expect("there is an index");
+    let listed: BTreeSet<String> = index.links().into_iter().collect();
+    for page in pages() {
+        if let Some(name) = page.name().strip_prefix("docs/")
+            && name != "README.md"
+        {
+            assert!(listed.contains(name), "docs/README.md does not list {name}");
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Builds the manual from `docs/` with mdBook. The README's tables are its table of contents.
+//! Builds the manual from `docs/` with mdBook. `docs/README.md` is its table of contents.
 
 use std::fs;
 use std::path::Path;
@@ -34,7 +34,7 @@ pub(super) fn build(site: &Path) -> Result<()> {
     )?;
     fs::copy(mermaid.join("LICENSE"), source.join("mermaid-LICENSE.txt"))?;
 
-    let (summary, pages) = contents(&fs::read_to_string(root.join("README.md"))?)?;
+    let (summary, pages) = contents(&fs::read_to_string(root.join("docs/README.md"))?)?;
     fs::write(source.join("SUMMARY.md"), summary)?;
     for page in &pages {
         fs::write(source.join(name(page)), relinked(page, &pages, &source)?)?;
@@ -47,18 +47,19 @@ pub(super) fn build(site: &Path) -> Result<()> {
 }
 
 /// mdBook's summary, and the path of each page in the repository.
-fn contents(readme: &str) -> Result<(String, Vec<String>)> {
-    let (_, tables) = readme
-        .split_once("## Documentation")
-        .context("the README lists no pages")?;
+fn contents(index: &str) -> Result<(String, Vec<String>)> {
     let row = Regex::new(r"^\| \[(.+?)\]\((.+?)\)")?;
     let (mut summary, mut pages) = (String::from("# Summary\n"), Vec::new());
-    for line in tables.lines() {
-        if let Some(part) = line.strip_prefix("### ") {
+    for line in index.lines() {
+        if let Some(part) = line.strip_prefix("## ") {
             summary += &format!("\n# {part}\n\n");
         } else if let Some(link) = row.captures(line) {
-            summary += &format!("- [{}]({})\n", &link[1], name(&link[2]));
-            pages.push(link[2].to_owned());
+            let page = match link[2].strip_prefix("../") {
+                Some(path) => path.to_owned(),
+                None => format!("docs/{}", &link[2]),
+            };
+            summary += &format!("- [{}]({})\n", &link[1], name(&page));
+            pages.push(page);
         }
     }
     Ok((summary, pages))
