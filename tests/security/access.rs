@@ -126,7 +126,9 @@ impl Server {
         let may = |gives: &Gives| !refused.contains(gives);
         for (route, gives) in ROUTES {
             let (is_open, answer) = try_route(caller, &request_to(route)).await;
-            let must_show = *gives == Everything || route.ends_with("/export");
+            // The busiest paths come without their data.
+            let has_data = *gives == Everything && !route.ends_with("/top");
+            let must_show = has_data || route.ends_with("/export");
             let is_open = is_open && (!must_show || answer.contains(DATA));
             check(route, may(gives), (is_open, answer));
         }

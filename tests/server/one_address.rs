@@ -174,7 +174,7 @@ fn a_starting_member_waits_for_running_voters_but_not_forever() {
         &first,
         "cluster may-stop 1",
         1,
-        "not connected to each other",
+        "members 2 and 3 cannot reach each other",
     );
     assert!(
         http(&third, "GET", "/readyz")

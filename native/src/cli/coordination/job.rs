@@ -1,6 +1,7 @@
 //! The command that `lock`, `elect`, `queue take` and `service register` run. It counts as running
 //! until all that it has started has ended too, and none of that runs once another client can hold
-//! what it held. docs/recipes.md#when-the-command-ends has the rules, and their limits.
+//! what it held.
+// See docs/recipes.md#when-the-command-ends.
 
 mod descendants;
 mod job_control;
