@@ -37,6 +37,6 @@ fn unpack(name: &str, into: &Path) {
 #[track_caller]
 fn run(command: &mut Command) {
     let done = command.output().expect("it starts");
-    let said = String::from_utf8_lossy(&done.stderr);
-    assert!(done.status.success(), "{command:?}: {said}");
+    let output = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.success(), "{command:?}: {output}");
 }

@@ -64,7 +64,7 @@ fn build() -> Result<(), String> {
     if output.status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    let why = said.trim().replace('\n', "; ");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    let why = printed.trim().replace('\n', "; ");
     Err(format!("the page cannot be built: {why}"))
 }

@@ -46,8 +46,11 @@ fn a_measurement_needs_a_znode_that_exists() {
     };
     let fails = |flag: &str, cause: &str| {
         let output = bench(flag);
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(!output.status.success() && said.contains(cause), "{said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            !output.status.success() && printed.contains(cause),
+            "{printed}"
+        );
     };
     line.run(&["create", "/a"]);
     fails("--reuse", "the first is \"/bench/000000\"");
@@ -175,7 +178,7 @@ fn every_traffic_pattern_runs_and_a_refusal_ends_it() {
     }
 
     line.run(&["setAcl", "/bench/list-20-10", "world:anyone:cda"]);
-    let said = || String::from_utf8(bench("list", &zk).stderr).expect("text");
-    let is_refused = |said: &String| said.contains("refused /bench/list-20-10: error -102");
-    wait_until("the refusal is reported", said, is_refused);
+    let printed = || String::from_utf8(bench("list", &zk).stderr).expect("text");
+    let is_refused = |printed: &String| printed.contains("refused /bench/list-20-10: error -102");
+    wait_until("the refusal is reported", printed, is_refused);
 }

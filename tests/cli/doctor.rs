@@ -8,10 +8,10 @@ use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wa
 /// The exit code of the command line, and everything it prints.
 fn run(args: &[&[&str]]) -> (Option<i32>, String) {
     let output = otterkeeper(&args.concat());
-    let said = [output.stdout, output.stderr].concat();
+    let printed = [output.stdout, output.stderr].concat();
     (
         output.status.code(),
-        String::from_utf8(said).expect("it is text"),
+        String::from_utf8(printed).expect("it is text"),
     )
 }
 
@@ -40,13 +40,13 @@ fn a_server_that_refuses_is_not_called_absent() {
             "cluster remove 1",
         ] {
             let words: Vec<&str> = command.split(' ').collect();
-            let (code, said) = run(&[&words, &server, access]);
+            let (code, output) = run(&[&words, &server, access]);
             let is_wrong = ["start one", "no leader"]
                 .iter()
-                .any(|words| said.contains(words));
+                .any(|words| output.contains(words));
             assert!(
-                code == Some(3) && said.contains(cause) && !is_wrong,
-                "{command}: {said}"
+                code == Some(3) && output.contains(cause) && !is_wrong,
+                "{command}: {output}"
             );
         }
     }
@@ -82,23 +82,27 @@ fn doctor_names_who_still_connects_without_tls() {
         status.contains(r#""watches":2"#)
     });
 
-    let said = wait_until(
+    let output = wait_until(
         "member 3 is named",
         || doctor(&[&token]),
-        |said| said.contains("or the secret: member 3\n"),
+        |output| output.contains("or the secret: member 3\n"),
     );
     assert!(
-        said.contains("clients are still connected without TLS: 127.0.0.1:"),
-        "{said}"
+        output.contains("clients are still connected without TLS: 127.0.0.1:"),
+        "{output}"
     );
-    assert_eq!(said.matches(" at member ").count(), 1, "{said}");
-    assert_eq!(said.matches(": --allow-plain lets").count(), 4, "{said}");
+    assert_eq!(output.matches(" at member ").count(), 1, "{output}");
+    assert_eq!(
+        output.matches(": --allow-plain lets").count(),
+        4,
+        "{output}"
+    );
     assert_eq!(cluster.log(0).matches("--allow-plain lets").count(), 2);
 
-    let said = doctor(&[]);
+    let output = doctor(&[]);
     assert!(
-        said.contains("--admin-token") && !said.contains("are still connected"),
-        "{said}"
+        output.contains("--admin-token") && !output.contains("are still connected"),
+        "{output}"
     );
 
     drop(plain);
@@ -107,6 +111,6 @@ fn doctor_names_who_still_connects_without_tls() {
     wait_until(
         "nothing is left",
         || doctor(&[&token]),
-        |said| said.contains("no session or member depends on --allow-plain"),
+        |output| output.contains("no session or member depends on --allow-plain"),
     );
 }

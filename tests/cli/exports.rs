@@ -77,8 +77,8 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     // The kinds of znodes and their children's sequence counters are kept.
     let kinds = [("/app/box", "a container"), ("/app/ttl", "3600000 ms")];
     for (znode, kind) in kinds {
-        let said = to.run(&["explain", znode]);
-        assert!(said.contains(kind), "{said}");
+        let output = to.run(&["explain", znode]);
+        assert!(output.contains(kind), "{output}");
     }
     let made = to.run(&["create", "-s", "/app/box/n-", "next"]);
     assert_eq!(made, "Created /app/box/n-0000000003\n");
@@ -143,8 +143,11 @@ fn files_are_imported_whole() {
     line.run(&["setquota", "-n", "7", "-B", "1000", "/app"]);
     let whole = line.run(&["export", "/app"]);
     let import = |to: &str, bytes: &[u8]| line.feed(&["import", "--to", to, "-"], bytes);
-    let (code, said, _) = import("/whole", whole.as_bytes());
-    assert!(code == Some(0) && said.contains("quotas set: 1"), "{said}");
+    let (code, output, _) = import("/whole", whole.as_bytes());
+    assert!(
+        code == Some(0) && output.contains("quotas set: 1"),
+        "{output}"
+    );
     let quota = line.run(&["listquota", "/whole"]);
     assert!(quota.contains("hard limit 1000"), "{quota}");
     assert!(quota.contains("soft limit 7"), "{quota}");
@@ -176,11 +179,11 @@ fn files_are_imported_whole() {
     let utf_16 = windows.encode_utf16().flat_map(u16::to_le_bytes);
     refused(&utf_16.collect::<Vec<u8>>(), "UTF-16");
 
-    let (_, said, _) = line.feed(
+    let (_, output, _) = line.feed(
         &["import", "--dry-run", "--overwrite", "--to", "/half", "-"],
         whole.as_bytes(),
     );
-    assert_eq!(said, "1 znodes would be created, and 2 overwritten\n");
+    assert_eq!(output, "1 znodes would be created, and 2 overwritten\n");
     assert_eq!(line.run(&["ls", "/half"]), "a\n");
 }
 

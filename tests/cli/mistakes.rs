@@ -76,9 +76,9 @@ fn at_a_cluster() {
     check("create /c x", 0, "");
     check("setAcl /c world:anyone:a", 0, "");
     let output = otterkeeper(&["ls", "-R", "/", "--server", &member.http]);
-    let said = String::from_utf8(output.stdout).expect("text");
+    let printed = String::from_utf8(output.stdout).expect("text");
     let complaint = String::from_utf8(output.stderr).expect("text");
-    assert!(said.contains("/c\n/z\n/zookeeper\n"), "{said}");
+    assert!(printed.contains("/c\n/z\n/zookeeper\n"), "{printed}");
     assert_eq!(output.status.code(), Some(1), "{complaint}");
     assert!(
         complaint.contains("permission denied for /c"),
@@ -116,12 +116,12 @@ fn in_a_shell() {
     let cluster = Cluster::start(1);
     let shell = |lines: &[u8]| feed(&cluster.member(0).http, &["shell"], lines);
     // A line that is no text affects none of the other lines.
-    let (code, said, complaint) = shell(b"create /a x\ncreate /\xff\xfe y\nget /a\n");
-    assert_eq!((code, &*said), (Some(1), "Created /a\nx\n"));
+    let (code, output, complaint) = shell(b"create /a x\ncreate /\xff\xfe y\nget /a\n");
+    assert_eq!((code, &*output), (Some(1), "Created /a\nx\n"));
     assert!(complaint.contains("not valid UTF-8"), "{complaint}");
 
-    let (code, said, complaint) = shell(b"close\nget /a\nconnect\nget /a\n");
-    assert_eq!((code, &*said), (Some(1), "x\n"));
+    let (code, output, complaint) = shell(b"close\nget /a\nconnect\nget /a\n");
+    assert_eq!((code, &*output), (Some(1), "x\n"));
     assert!(
         complaint.contains("`connect` to open a new one"),
         "{complaint}"
@@ -130,12 +130,12 @@ fn in_a_shell() {
     // Data that ZooKeeper's clients could not read is refused at once.
     let long = |bytes| [b"set /a ", &vec![b'x'; bytes][..], b"\nget /a\n"].concat();
     for bytes in [1_050_000, 3_000_000] {
-        let (code, said, complaint) = shell(&long(bytes));
-        assert_eq!((code, &*said), (Some(1), "x\n"), "{bytes}");
+        let (code, output, complaint) = shell(&long(bytes));
+        assert_eq!((code, &*output), (Some(1), "x\n"), "{bytes}");
         assert!(complaint.contains("--request-bytes"), "{complaint}");
     }
-    let (code, said, _) = shell(&long(1_048_000));
-    assert_eq!((code, said.len()), (Some(0), 1_048_001));
+    let (code, output, _) = shell(&long(1_048_000));
+    assert_eq!((code, output.len()), (Some(0), 1_048_001));
 }
 
 #[test]

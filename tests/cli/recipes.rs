@@ -14,7 +14,7 @@ use serde_json::Value;
 /// A command that runs until it is stopped, and the lines that it prints.
 struct Background {
     child: Process,
-    said: mpsc::Receiver<String>,
+    output: mpsc::Receiver<String>,
 }
 
 impl Background {
@@ -26,7 +26,7 @@ impl Background {
                 .stdout(Stdio::piped()),
         );
         let stdout = child.stdout.take().expect("it is piped");
-        let (to, said) = mpsc::channel();
+        let (to, output) = mpsc::channel();
         thread::spawn(move || {
             for line in BufReader::new(stdout).lines().map_while(Result::ok) {
                 if to.send(line).is_err() {
@@ -34,13 +34,13 @@ impl Background {
                 }
             }
         });
-        Self { child, said }
+        Self { child, output }
     }
 
     /// The next line that it prints.
     #[track_caller]
     fn says(&self) -> String {
-        self.said
+        self.output
             .recv_timeout(PATIENCE)
             .expect("the command prints another line")
     }
@@ -61,7 +61,7 @@ fn run(server: &str, words: usize, args: &[&str]) -> (Option<i32>, String) {
 
 /// Repeats a command until its output has this part.
 #[track_caller]
-fn until_said(args: &[&str], part: &str) {
+fn wait_for_output(args: &[&str], part: &str) {
     let what = format!("`{}` prints {part}", args.join(" "));
     wait_until(
         &what,
@@ -148,7 +148,7 @@ fn locks_queues_and_groups() {
         "members", "--server", server, "mail", "--follow", "--join", "here",
     ];
     let member = Background::start(&join);
-    until_said(&["members", "--server", server, "mail"], "here");
+    wait_for_output(&["members", "--server", server, "mail"], "here");
     assert_eq!(member.end(), Some(0));
     assert_eq!(run(&["members", "mail"]), (Some(0), String::new()));
 }
@@ -162,7 +162,7 @@ fn services_are_found_while_they_run() {
     assert_eq!(run(&["service", "list", "mail"]), (Some(0), String::new()));
 
     let first = Background::start(&[&register[..], &["10.0.0.7:25"]].concat());
-    until_said(
+    wait_for_output(
         &["service", "list", "--server", server, "mail"],
         "10.0.0.7:25",
     );
@@ -202,7 +202,7 @@ fn services_are_found_while_they_run() {
 
     // The JSON output: an entry of the service and its fencing token.
     let json = Background::start(&[&register[..], &["--json", "h:2"]].concat());
-    until_said(&["service", "list", "--server", server, "mail"], "h:2");
+    wait_for_output(&["service", "list", "--server", server, "mail"], "h:2");
     let (_, line) = run(&["service", "list", "--json", "mail"]);
     let seat: Value = serde_json::from_str(&line).expect("JSON");
     assert_eq!(

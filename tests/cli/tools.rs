@@ -54,10 +54,10 @@ fn subtrees_are_drawn_and_compared() {
             String::from_utf8(output.stdout).expect("text"),
         )
     };
-    let (code, said) = relative(&["diff", "/a", "/b"]);
+    let (code, printed) = relative(&["diff", "/a", "/b"]);
     assert_eq!(code, Some(1));
     assert_eq!(
-        said,
+        printed,
         "only in /a: /a/deep\nonly in /a: /a/deep/er\n--- /a/flat\n+++ /b/flat\n@@ -1,2 +1,2 @@\n one\n-two\n+three\n"
     );
     assert_eq!(
@@ -185,8 +185,8 @@ fn small_things_of_every_day() {
     let run = |args: &[&str]| line.run(args);
     run(&["create", "/a", "otter"]);
     let json = |args: &[&str]| -> Value {
-        let said = line.says(&[args, &["-o", "json"]].concat()).1;
-        serde_json::from_str(&said).unwrap_or_else(|_| panic!("{args:?}: {said}"))
+        let output = line.says(&[args, &["-o", "json"]].concat()).1;
+        serde_json::from_str(&output).unwrap_or_else(|_| panic!("{args:?}: {output}"))
     };
     let got = json(&["get", "/a"]);
     assert_eq!(
@@ -229,8 +229,8 @@ fn small_things_of_every_day() {
     assert!(full.contains("`deleteall /config`"), "{full}");
 
     // The shell has the recipes too, and a command fails in JSON as it succeeds.
-    let (code, said, _) = line.feed(&["shell"], b"queue put jobs x\nqueue peek jobs\n");
-    assert!(code == Some(0) && said.ends_with("\nx\n"), "{said}");
+    let (code, output, _) = line.feed(&["shell"], b"queue put jobs x\nqueue peek jobs\n");
+    assert!(code == Some(0) && output.ends_with("\nx\n"), "{output}");
     let refused = line.says(&["cluster", "remove", "7", "--json"]).1;
     assert!(refused.starts_with("{\"error\":\"REFUSED\""), "{refused}");
     assert_eq!(
@@ -264,7 +264,7 @@ fn a_waiting_command_says_for_what() {
     wait_until(
         "the lock is held",
         || line.says(&["ls", "/locks/x"]),
-        |(_, said, _)| said.lines().count() == 1,
+        |(_, output, _)| output.lines().count() == 1,
     );
     let wait = [
         "lock",

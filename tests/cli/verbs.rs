@@ -37,9 +37,9 @@ impl Line {
 
     /// The standard output of a command that must succeed.
     pub(super) fn run(&self, args: &[&str]) -> String {
-        let (code, said, complaint) = self.says(args);
+        let (code, output, complaint) = self.says(args);
         assert_eq!(code, 0, "{args:?}: {complaint}");
-        said
+        output
     }
 
     /// The standard output of a command that needs no server.
@@ -159,9 +159,9 @@ fn data_is_stored_as_it_is_typed() {
         r"C:\data\new",
         "it's",
     ] {
-        let (code, said, complaint) = line.shell(&format!("set /x {data}\nget /x\n"));
+        let (code, output, complaint) = line.shell(&format!("set /x {data}\nget /x\n"));
         assert_eq!(
-            (code, &*said),
+            (code, &*output),
             (Some(0), &*format!("{data}\n")),
             "{complaint}"
         );
@@ -229,8 +229,8 @@ fn scripts_need_no_special_cases() {
 fn json_has_a_line_for_everything() {
     let line = Line::new();
     let json = |args: &[&str]| -> Value {
-        let (_, said, complaint) = line.says(&[args, &["--json"]].concat());
-        serde_json::from_str(&said).unwrap_or_else(|_| panic!("{args:?}: {said} {complaint}"))
+        let (_, output, complaint) = line.says(&[args, &["--json"]].concat());
+        serde_json::from_str(&output).unwrap_or_else(|_| panic!("{args:?}: {output} {complaint}"))
     };
     let name = json(&["queue", "put", "jobs", "precious"])["name"].clone();
     assert_eq!(json(&["queue", "list", "jobs"])["data"]["text"], "precious");
@@ -294,46 +294,46 @@ fn several_changes_or_none() {
     let file = folder.path().join("multi");
     fs::write(&file, "# both\nset /m y\n\ndelete /m/n-0000000000\n").unwrap();
     let path = file.to_str().unwrap();
-    let said = run(&["multi", "-f", path]);
-    assert_eq!(said, "dataVersion = 1, aclVersion = 0\nDeleted\n");
+    let output = run(&["multi", "-f", path]);
+    assert_eq!(output, "dataVersion = 1, aclVersion = 0\nDeleted\n");
 }
 
 #[test]
 fn what_happened_is_explained() {
     let line = Line::new();
     line.run(&["create", "--auth", "digest:ann:secret", "/e", "x"]);
-    let said = line.run(&["explain", "/e"]);
-    assert!(said.contains("/e is persistent"), "{said}");
+    let output = line.run(&["explain", "/e"]);
+    assert!(output.contains("/e is persistent"), "{output}");
     assert!(
-        said.contains("last change: created") && said.ends_with("digest:ann\n"),
-        "{said}"
+        output.contains("last change: created") && output.ends_with("digest:ann\n"),
+        "{output}"
     );
     line.run(&["setAcl", "/e", "world:anyone:cdrwa"]);
     assert!(line.run(&["explain", "/e"]).contains("ACL set"));
     line.run(&["set", "/e", "y"]);
     assert!(line.run(&["explain", "/e"]).contains("data set"));
     line.run(&["delete", "/e"]);
-    let said = line.run(&["explain", "/e"]);
+    let output = line.run(&["explain", "/e"]);
     assert!(
-        said.contains("/e does not exist") && said.contains("deleted"),
-        "{said}"
+        output.contains("/e does not exist") && output.contains("deleted"),
+        "{output}"
     );
 
     // The session that created the znode has been closed.
     let json = line.run(&["explain", "--json", "/e"]);
     let answer: Value = serde_json::from_str(&json).unwrap();
     let session = answer["ok"]["last"]["session"].as_str().unwrap();
-    let said = line.run(&["explain", "--session", session]);
-    assert!(said.contains("was closed by its client"), "{said}");
-    let said = line.run(&["explain", "--session", "0x7777"]);
-    assert!(said.contains("has no older records"), "{said}");
+    let output = line.run(&["explain", "--session", session]);
+    assert!(output.contains("was closed by its client"), "{output}");
+    let output = line.run(&["explain", "--session", "0x7777"]);
+    assert!(output.contains("has no older records"), "{output}");
     line.fails(&["explain"], 2);
 }
 
 #[test]
 fn a_shell_keeps_its_session() {
     let line = Line::new();
-    let (code, said, _) = line.shell(
+    let (code, output, _) = line.shell(
         "version\n\
          # what follows is one session\n\
          create -e /mine 'two words'\n\
@@ -353,26 +353,26 @@ fn a_shell_keeps_its_session() {
          quit\n\
          create /never\n",
     );
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("Created /mine\n/mine\n"), "{said}");
-    assert!(said.contains("digest: ann\n"), "{said}");
-    assert!(said.contains("NodeCreated /watched"), "{said}");
-    assert!(!said.contains("NodeDataChanged"), "{said}");
+    assert_eq!(code, Some(0), "{output}");
+    assert!(output.contains("Created /mine\n/mine\n"), "{output}");
+    assert!(output.contains("digest: ann\n"), "{output}");
+    assert!(output.contains("NodeCreated /watched"), "{output}");
+    assert!(!output.contains("NodeDataChanged"), "{output}");
     assert!(
-        said.contains("0 - version\n1 - create -e /mine 'two words'\n"),
-        "{said}"
+        output.contains("0 - version\n1 - create -e /mine 'two words'\n"),
+        "{output}"
     );
-    assert!(said.contains("two words\n"), "{said}");
-    assert!(said.contains("dataVersion = 1"), "{said}");
+    assert!(output.contains("two words\n"), "{output}");
+    assert!(output.contains("dataVersion = 1"), "{output}");
     // The session has ended, and the lines after `quit` were not executed.
     line.fails(&["get", "/mine"], 1);
     line.fails(&["get", "/never"], 1);
 
-    let (code, said, complaints) = line.shell("gte /a\nget /none\nls /\n");
+    let (code, output, complaints) = line.shell("gte /a\nget /none\nls /\n");
     assert_eq!(code, Some(1));
     assert_eq!(complaints.lines().count(), 2, "{complaints}");
     assert!(complaints.contains("did you mean 'get'?"), "{complaints}");
-    assert!(said.contains("zookeeper"), "the shell goes on: {said}");
+    assert!(output.contains("zookeeper"), "the shell goes on: {output}");
 }
 
 #[test]
@@ -385,19 +385,19 @@ fn a_watch_tells_of_a_subtree_and_from_a_zxid_on() {
     line.run(&["create", "/w/a"]);
     line.run(&["set", "/w/a", "x"]);
     line.run(&["delete", "/w/a"]);
-    let said = line.run(&["watch", "-r", "--since", &made, "-n", "3", "/w"]);
-    let said: Vec<&str> = said
+    let output = line.run(&["watch", "-r", "--since", &made, "-n", "3", "/w"]);
+    let output: Vec<&str> = output
         .lines()
         .filter_map(|line| line.split(" (").next())
         .collect();
     assert_eq!(
-        said,
+        output,
         [
             "NodeCreated /w/a",
             "NodeDataChanged /w/a",
             "NodeDeleted /w/a"
         ]
     );
-    let said = line.run(&["watch", "--since", &made, "-n", "1", "/w"]);
-    assert!(said.starts_with("NodeChildrenChanged /w "), "{said}");
+    let output = line.run(&["watch", "--since", &made, "-n", "1", "/w"]);
+    assert!(output.starts_with("NodeChildrenChanged /w "), "{output}");
 }

@@ -213,7 +213,7 @@ impl Worker {
             }
         };
         let (what, colour) = outcome(step, &result);
-        let text = format!("{path} {step:?}: {}", said(&result));
+        let text = format!("{path} {step:?}: {}", describe(&result));
         let returned = self.history.now();
         let operation = Operation {
             called,
@@ -358,7 +358,7 @@ fn outcome(step: Step, result: &Result<Option<Stat>, Error>) -> (Outcome, Colour
     (refused, Colour::Refused)
 }
 
-fn said(result: &Result<Option<Stat>, Error>) -> String {
+fn describe(result: &Result<Option<Stat>, Error>) -> String {
     match result {
         Ok(_) => "done".into(),
         Err(error) => error.to_string(),

@@ -255,8 +255,8 @@ impl<'a> Strike<'a> {
     fn remove(&self, member: usize) {
         let attempt = || self.operate(member, &["remove"]);
         // An attempt that failed may have taken effect all the same.
-        wait_until("the member is removed", attempt, |(is_done, said)| {
-            *is_done || said.contains("is not a member")
+        wait_until("the member is removed", attempt, |(is_done, output)| {
+            *is_done || output.contains("is not a member")
         });
     }
 
@@ -279,7 +279,7 @@ impl<'a> Strike<'a> {
             for command in commands {
                 match self.operate(member, command) {
                     (true, _) => return Ok(()),
-                    (false, said) => failures.push(said),
+                    (false, output) => failures.push(output),
                 }
             }
             has_worked().then_some(()).ok_or(failures)

@@ -115,17 +115,17 @@ fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
         return cluster.credentials().run(&cluster.servers(), words);
     }
     let output = otterkeeper(&[words, &["--server", &cluster.servers()]].concat());
-    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    (output.status.success(), said)
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.success(), printed)
 }
 
 const RAISE: [&str; 2] = ["cluster", "raise-level"];
 
 fn assert_member_holds_level_back(cluster: &Cluster, number: usize) {
-    let (is_raised, said) = operate(cluster, &RAISE);
+    let (is_raised, output) = operate(cluster, &RAISE);
     assert!(
-        !is_raised && said.contains(&format!("member {} did not confirm", number + 1)),
-        "{said}"
+        !is_raised && output.contains(&format!("member {} did not confirm", number + 1)),
+        "{output}"
     );
     assert!(!operate(cluster, &["doctor"]).1.contains("raise-level"));
 }
@@ -134,8 +134,8 @@ fn assert_member_holds_level_back(cluster: &Cluster, number: usize) {
 fn raise_level(cluster: &Cluster, old_level: u64, load: &Load) {
     assert_eq!(level(cluster, cluster.wait_for_leader()), Some(old_level));
     assert!(operate(cluster, &["doctor"]).1.contains("raise-level"));
-    let (is_raised, said) = operate(cluster, &RAISE);
-    assert!(is_raised, "{said}");
+    let (is_raised, output) = operate(cluster, &RAISE);
+    assert!(is_raised, "{output}");
     for number in 0..3 {
         wait_until(
             "the level is raised",

@@ -97,8 +97,8 @@ impl Server {
     /// Runs the command line: whether it succeeded, and what it said.
     fn run(&self, args: &[&str]) -> (bool, String) {
         let output = otterkeeper(&[args, &["--server", &self.stranger.http]].concat());
-        let said = String::from_utf8([output.stdout, output.stderr].concat());
-        (output.status.success(), said.unwrap())
+        let printed = String::from_utf8([output.stdout, output.stderr].concat());
+        (output.status.success(), printed.unwrap())
     }
 
     /// Tries every door as a caller that is no administrator. Exactly those that give something in `refused` must be shut.
@@ -215,8 +215,8 @@ fn protected_znodes_close_what_would_show_them() {
     let server = Server::start(&[]);
     for path in ["/app", "/"] {
         let auth = format!("--auth=digest:{ANN}");
-        let (done, said) = server.run(&["acl", "set", path, "auth::cdrwa", &auth]);
-        assert!(done, "{said}");
+        let (done, output) = server.run(&["acl", "set", path, "auth::cdrwa", &auth]);
+        assert!(done, "{output}");
     }
     server.walk(&server.stranger, &[Znodes, Clients, Reconfig, Everything]);
     server.walk(&server.user(ANN), &[Clients, Reconfig, Everything]);
@@ -336,13 +336,13 @@ fn the_manuals_command_protects_quotas() {
     let server = Server::start(&[]);
     let auth = format!("--auth=digest:{SUPER}");
     let succeeds = |args: &[&str]| {
-        let (done, said) = server.run(args);
-        assert!(done, "{args:?}: {said}");
-        said
+        let (done, output) = server.run(args);
+        assert!(done, "{args:?}: {output}");
+        output
     };
     let fails = |args: &[&str], why: &str| {
-        let (done, said) = server.run(args);
-        assert!(!done && said.contains(why), "{args:?}: {said}");
+        let (done, output) = server.run(args);
+        assert!(!done && output.contains(why), "{args:?}: {output}");
     };
     // As with ZooKeeper, any client can remove a quota at first.
     succeeds(&["quota", "set", "/app", "-N", "2", &auth]);

@@ -93,14 +93,14 @@ fn only_credentials_that_the_acl_names_make_an_administrator() {
         digest_id("ann:secret")
     ));
     assert!(!gets_backup(server, STRANGER) && gets_backup(server, as_ann));
-    let said = printed(server, &["doctor", TOKEN]);
+    let output = printed(server, &["doctor", TOKEN]);
     assert!(
-        said.contains("by ip:127.0.0.0/8:rw, digest:ann:x:w:"),
-        "{said}"
+        output.contains("by ip:127.0.0.0/8:rw, digest:ann:x:w:"),
+        "{output}"
     );
-    let said = printed(server, &["doctor"]);
+    let output = printed(server, &["doctor"]);
     assert!(
-        said.contains("by ip:(hidden):rw, digest:(hidden):w:"),
-        "{said}"
+        output.contains("by ip:(hidden):rw, digest:(hidden):w:"),
+        "{output}"
     );
 }

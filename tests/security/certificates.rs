@@ -30,7 +30,7 @@ fn sign(credentials: &Credentials, name: &str, request: &str, options: &str) {
     shell(credentials, &script);
 }
 
-fn said(output: &Output) -> String {
+fn output_text(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
@@ -63,9 +63,9 @@ fn check(credentials: &Credentials, flags: &[String]) -> Output {
 
 /// What the command line says once the server answers in time, which it may not on a busy machine.
 fn answer(credentials: &Credentials, server: &str, args: &[&str]) -> String {
-    let is_late = |said: &String| said.contains("no answer") || said.contains("no leader");
-    let said = || credentials.run(server, args).1;
-    wait_until("the server answers", said, |said| !is_late(said))
+    let is_late = |output: &String| output.contains("no answer") || output.contains("no leader");
+    let output = || credentials.run(server, args).1;
+    wait_until("the server answers", output, |output| !is_late(output))
 }
 
 fn whoami(credentials: &Credentials, server: &str, name: &str) -> String {
@@ -173,9 +173,9 @@ fn only_the_authority_that_signed_a_certificate_renews_it() {
     let contents = || shell(&own, "cksum *");
     let before = contents();
     let refused = otterkeeper(&["certificate", "renew", &own.path(""), "1", "2"]);
-    assert!(!refused.status.success() && said(&refused).contains("did not sign it"));
+    assert!(!refused.status.success() && output_text(&refused).contains("did not sign it"));
     let again = otterkeeper(&["certificate", "issue", &own.path(""), "1"]);
-    assert!(!again.status.success() && said(&again).contains("certificate renew"));
+    assert!(!again.status.success() && output_text(&again).contains("certificate renew"));
     assert_eq!(contents(), before);
 }
 
@@ -211,7 +211,9 @@ fn what_openssl_makes_is_refused_with_a_remedy_that_works() {
     self_sign("bob", &remedy(&refusal));
     trust("bob");
     let known = || whoami(&credentials, server, "bob");
-    wait_until("bob is known", known, |said| said.contains("x509: CN=bob"));
+    wait_until("bob is known", known, |output| {
+        output.contains("x509: CN=bob")
+    });
 }
 
 #[test]
@@ -232,7 +234,7 @@ fn version_1_is_explained_and_latin_1_is_an_identity() {
     if shell(&credentials, "openssl x509 -in old.pem -noout -text").contains("Version: 1") {
         let files = [("cert", "old.pem"), ("key", "old-key.pem")];
         let flags = files.map(|(flag, file)| format!("--tls-{flag}={}", credentials.path(file)));
-        let options = remedy(&said(&check(&credentials, &flags)));
+        let options = remedy(&output_text(&check(&credentials, &flags)));
         assert_eq!(remedy(&whoami(&credentials, server, "old")), options);
         let present = format!(
             "! curl -fs --noproxy '*' --cacert authority.pem --cert old.pem --key old-key.pem https://{server}/"
@@ -274,9 +276,12 @@ fn check_reads_every_file_and_shows_no_secret() {
         ("--super-digest=super:hush", "", "is not USER:HASH"),
     ] {
         let output = check(&credentials, &[format!("{flag}{}", credentials.path(file))]);
-        let said = said(&output);
-        assert_eq!(output.status.code(), Some(2), "{flag}{file}: {said}");
-        assert!(said.contains(cause) && !said.contains("hush"), "{said}");
+        let printed = output_text(&output);
+        assert_eq!(output.status.code(), Some(2), "{flag}{file}: {printed}");
+        assert!(
+            printed.contains(cause) && !printed.contains("hush"),
+            "{printed}"
+        );
     }
 
     credentials.certificate(&["renew", "1", "--days=2"]);
@@ -288,14 +293,14 @@ fn check_reads_every_file_and_shows_no_secret() {
         format!("--backup-dir={}", credentials.path("backups")),
     ];
     let output = check(&credentials, &flags);
-    let said = said(&output);
+    let printed = output_text(&output);
     assert!(
-        output.status.success() && said.contains("# the certificate \"CN=1\""),
-        "{said}"
+        output.status.success() && printed.contains("# the certificate \"CN=1\""),
+        "{printed}"
     );
     assert!(
-        !said.contains("hush") && !said.contains("known to"),
-        "{said}"
+        !printed.contains("hush") && !printed.contains("known to"),
+        "{printed}"
     );
     assert_eq!(shell(&credentials, "ls"), before);
 }

@@ -23,9 +23,9 @@ fn wait_for_line(server: &Process, part: &str) {
 fn check(site: &Site, lines: &str) -> (bool, String) {
     site.configure(1, &[SECURE, JKS, lines].concat());
     let output = site.command(1).arg("--check").output().unwrap();
-    let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(!said.contains("hush"), "{said}");
-    (output.status.success(), said)
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(!printed.contains("hush"), "{printed}");
+    (output.status.success(), printed)
 }
 
 fn key_store(file: &str, password: &str) -> String {
@@ -68,10 +68,10 @@ fn check_opens_every_format_and_explains_failures() {
          head -c 300 own.jks >short.jks; head -c 300 own.p12 >short.p12",
     );
     for file in ["aes.pem", "des.pem", "java.pem", "old.p12"] {
-        let (passes, said) = check(&site, &key_store(file, "hush"));
-        assert!(passes, "{said}");
-        let (passes, said) = check(&site, &key_store(file, "hush!"));
-        assert!(!passes && said.contains("password is wrong"), "{said}");
+        let (passes, output) = check(&site, &key_store(file, "hush"));
+        assert!(passes, "{output}");
+        let (passes, output) = check(&site, &key_store(file, "hush!"));
+        assert!(!passes && output.contains("password is wrong"), "{output}");
     }
     assert!(check(&site, &key_store("open.p12", "")).0);
     for (lines, why) in [
@@ -95,8 +95,8 @@ fn check_opens_every_format_and_explains_failures() {
         ("ssl.keyStore.passwordPath=absent".into(), "No such file"),
         ("ssl.keyStore.type=BCFKS".into(), "keytool -importkeystore"),
     ] {
-        let (passes, said) = check(&site, &lines);
-        assert!(!passes && said.contains(why), "{lines}: {said}");
+        let (passes, output) = check(&site, &lines);
+        assert!(!passes && output.contains(why), "{lines}: {output}");
     }
 }
 
@@ -127,8 +127,8 @@ fn a_changed_store_is_reloaded_and_its_expiry_is_reported() {
     signal(server.id(), Signal::HUP);
     wait_for_line(&server, "in own.p12 expires at");
     assert_eq!(site.admitted("127.0.0.1:{1}", "ann"), "ann");
-    let (_, said) = check(&site, PKCS12);
-    assert!(said.contains("in own.p12 expires at"), "{said}");
+    let (_, output) = check(&site, PKCS12);
+    assert!(output.contains("in own.p12 expires at"), "{output}");
 }
 
 /// Starts a member whose certificate for the others has this subject, and these extensions.

@@ -35,8 +35,8 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
     // The certificate of a client is its identity.
     let (own, key) = (credentials.path("ann.pem"), credentials.path("ann-key.pem"));
     let shown = ["whoami", "--tls-cert", &own, "--tls-key", &key];
-    let (_, said) = credentials.run(&first, &shown);
-    assert!(said.contains("x509: CN=ann"), "{said}");
+    let (_, output) = credentials.run(&first, &shown);
+    assert!(output.contains("x509: CN=ann"), "{output}");
 
     // Only administrators change members.
     let authority = credentials.path("authority.pem");
@@ -44,8 +44,8 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
     let refused = otterkeeper(&[&remove[..], &[&authority]].concat());
     let refused = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert!(refused.contains("only administrators"), "{refused}");
-    let (done, said) = credentials.run(&first, &["cluster", "remove", "3"]);
-    assert!(done, "{said}");
+    let (done, output) = credentials.run(&first, &["cluster", "remove", "3"]);
+    assert!(done, "{output}");
 
     // A server without the secret gets into the cluster by no way.
     cluster.kill(2);
@@ -57,8 +57,8 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
     let third = format!("ws://{}", cluster.member(2).http);
     let add = ["cluster", "add", "3", &third];
     let attempt = || credentials.run(&first, &add);
-    wait_until("the secret is asked for", attempt, |(_, said)| {
-        said.contains("--member-secret")
+    wait_until("the secret is asked for", attempt, |(_, output)| {
+        output.contains("--member-secret")
     });
     cluster.kill(2);
     cluster.set_flags(flags);
@@ -79,8 +79,8 @@ fn renewed_certificates_need_no_restart() {
     }
     signal(cluster.process(0), Signal::HUP);
     other.wait(&cluster, 0);
-    let (is_served, said) = credentials.run(&cluster.member(0).http, &["get", "/"]);
-    assert!(!is_served && said.contains("certificate"), "{said}");
+    let (is_served, output) = credentials.run(&cluster.member(0).http, &["get", "/"]);
+    assert!(!is_served && output.contains("certificate"), "{output}");
 }
 
 /// A client that writes until it is told to stop, and counts what was acknowledged.
@@ -161,8 +161,8 @@ fn restart_all(
                 &["cluster", "status", "--json"],
             )
         };
-        wait_until("the cluster is whole", status, |(is_healthy, said)| {
-            *is_healthy && said.matches(r#""peers_reached":2"#).count() == 3
+        wait_until("the cluster is whole", status, |(is_healthy, output)| {
+            *is_healthy && output.matches(r#""peers_reached":2"#).count() == 3
         });
     }
     writer.wait_for_more_writes();
@@ -206,8 +206,8 @@ fn a_running_cluster_changes_over_to_tls() {
 
 fn run_plain(server: &str, args: &[&str]) -> (bool, String) {
     let output = otterkeeper(&[args, &["--server", server]].concat());
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    (output.status.success(), said)
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    (output.status.success(), printed)
 }
 
 #[test]
@@ -277,7 +277,7 @@ fn members_without_tls_can_still_be_required_to_know_the_secret() {
         wait_until(
             why,
             || credentials.run(&first, &add),
-            |(_, said)| said.contains(why),
+            |(_, output)| output.contains(why),
         );
     }
     flags.retain(|flag| flag.starts_with("--member-secret"));

@@ -22,20 +22,20 @@ use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 /// Runs the command line: its exit code, and what it said.
 fn run(cluster: &Cluster, args: &[&str]) -> (Option<i32>, String) {
     let output = otterkeeper(&[args, &["--server", &cluster.member(0).http]].concat());
-    let said = String::from_utf8([output.stdout, output.stderr].concat());
-    (output.status.code(), said.unwrap())
+    let printed = String::from_utf8([output.stdout, output.stderr].concat());
+    (output.status.code(), printed.unwrap())
 }
 
 /// Checks a command's exit code, and that it names this cause and none of the usual wrong ones.
 #[track_caller]
 fn says(cluster: &Cluster, args: &[&str], code: i32, cause: &str) {
-    let (exit, said) = run(cluster, args);
+    let (exit, output) = run(cluster, args);
     assert!(
-        exit == Some(code) && said.contains(cause),
-        "{exit:?} {said}"
+        exit == Some(code) && output.contains(cause),
+        "{exit:?} {output}"
     );
     for wrong in ["no leader", "older version", "start one", "hard quota"] {
-        assert!(cause.contains(wrong) || !said.contains(wrong), "{said}");
+        assert!(cause.contains(wrong) || !output.contains(wrong), "{output}");
     }
 }
 
@@ -150,8 +150,8 @@ fn a_full_disk_is_named_and_earlier_clients_get_no_new_frames() {
     let cluster = Cluster::start_with(1, &["--disk-reserve-bytes=1000000000000000000"]);
     let cause = "disks are nearly full, so clients may only read and delete";
     let put = || http(&cluster.member(0).http, "PUT", "/api/v1/znodes/a").unwrap();
-    let (_, said) = wait_until("writes are refused", put, |(status, _)| *status == 507);
-    assert!(said.contains(cause), "{said}");
+    let (_, output) = wait_until("writes are refused", put, |(status, _)| *status == 507);
+    assert!(output.contains(cause), "{output}");
     says(&cluster, &["create", "/b"], 1, cause);
     says(&cluster, &["create", "/b", "--json"], 1, cause);
 
@@ -255,8 +255,8 @@ fn a_mirror_says_so_and_serves_reads() {
         1,
         "serves only reads until it takes over",
     );
-    let (status, said) = http(&cluster.member(0).http, "PUT", "/api/v1/znodes/a").unwrap();
-    assert!(status == 503 && said.contains(cause), "{said}");
+    let (status, output) = http(&cluster.member(0).http, "PUT", "/api/v1/znodes/a").unwrap();
+    assert!(status == 503 && output.contains(cause), "{output}");
     let bye = Socket::open(&cluster).ask(json!({ "op": "connect" }));
     assert_eq!(bye["bye"], "leaderless");
     assert!(bye["message"].to_string().contains(cause), "{bye}");

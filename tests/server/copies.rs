@@ -175,7 +175,7 @@ fn after_a_recovery_the_advice_is_to_stop_the_returning_machine() {
     wait_until(
         &advice,
         || doctor(&cluster, 0),
-        |said| said.contains(&advice),
+        |output| output.contains(&advice),
     );
 }
 
@@ -213,7 +213,7 @@ fn doctor_reports_a_twin() {
     wait_until(
         "doctor names it",
         || doctor(&cluster, 0),
-        |said| said.contains("both claim to be member 3"),
+        |output| output.contains("both claim to be member 3"),
     );
 }
 

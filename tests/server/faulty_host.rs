@@ -40,9 +40,9 @@ fn a_member_is_not_ready_while_its_disk_is_full() {
     let is_full = |(code, why): &(u16, String)| *code == 503 && why.contains("disk is full");
     wait_until("it is not ready", || readiness(&cluster, 0), is_full);
     let create = ["create", "/a", "--server", &cluster.member(0).http];
-    let said = || String::from_utf8_lossy(&otterkeeper(&create).stderr).into_owned();
-    wait_until("a client is told why", said, |said| {
-        said.contains("disk is full")
+    let output = || String::from_utf8_lossy(&otterkeeper(&create).stderr).into_owned();
+    wait_until("a client is told why", output, |output| {
+        output.contains("disk is full")
     });
     std::fs::write(&switch, "healthy").expect("there is room");
     cluster.wait(0);
@@ -69,8 +69,11 @@ fn a_member_with_a_wrong_clock_is_not_made_leader() {
         |it| Some(0) < *it,
     );
     let refused = otterkeeper(&["cluster", "transfer", "1", "--server", &cluster.servers()]);
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(said.contains("the clock of member 1 is wrong"), "{said}");
+    let output = String::from_utf8_lossy(&refused.stderr);
+    assert!(
+        output.contains("the clock of member 1 is wrong"),
+        "{output}"
+    );
 
     let leader = leader.expect("it was awaited");
     cluster.stop(leader);

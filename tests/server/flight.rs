@@ -88,9 +88,9 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
     // A recording shows a member as dead only after two seconds of silence.
     sleep(Duration::from_secs(2));
     let follower = 3 - old - new;
-    let (bytes, said, errors) = save(&cluster, follower, &[]);
+    let (bytes, output, errors) = save(&cluster, follower, &[]);
     drop(load);
-    assert_eq!(said.lines().count(), 2, "{said}");
+    assert_eq!(output.lines().count(), 2, "{output}");
     assert!(errors.contains(&cluster.member(old).http), "{errors}");
     for secret in [PASSWORD, PAYLOAD, "/secret"] {
         assert!(!has(&bytes, secret), "{secret} is in the recording");

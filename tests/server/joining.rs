@@ -77,8 +77,8 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
     wait_for_log(&cluster, "an operator removed this ID");
     wait_for_status(&cluster, 3, "state", &json!("joining"));
     let doctor = otterkeeper(&["doctor", "--server", &cluster.member(0).http]);
-    let said = String::from_utf8_lossy(&doctor.stdout);
-    assert!(said.contains("the empty server 4 at"), "{said}");
+    let output = String::from_utf8_lossy(&doctor.stdout);
+    assert!(output.contains("the empty server 4 at"), "{output}");
     at(&cluster, 0, &["cluster", "add"]);
     cluster.wait(3);
 }
@@ -241,8 +241,8 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
         assert!(!output.status.success(), "{output:?}");
         String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
     };
-    let said = refusal(0, &["cluster", "add", "2", &url]);
-    assert!(said.contains("keep one of them"), "{said}");
+    let printed = refusal(0, &["cluster", "add", "2", &url]);
+    assert!(printed.contains("keep one of them"), "{printed}");
     let server = &cluster.member(0).http;
     let (code, why) = http(server, "POST", &format!("/api/members/2?url={url}")).expect("it runs");
     assert!(
@@ -255,10 +255,10 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
         &["cluster", "transfer"],
         &["doctor"],
     ] {
-        let said = refusal(2, args);
+        let printed = refusal(2, args);
         assert!(
-            said.contains(&format!("{server}: restored or recovered")),
-            "{said}"
+            printed.contains(&format!("{server}: restored or recovered")),
+            "{printed}"
         );
     }
     assert_eq!(status(&cluster, 0)["voters"], json!([1]));

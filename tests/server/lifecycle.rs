@@ -59,9 +59,12 @@ fn grown_and_wiped() -> (Cluster, String) {
         let number = cluster.join();
         let mut command = add(&cluster, number);
         assert!(command.ends().success());
-        let said = command.log();
-        assert!(said.contains(&format!("\ncluster-id = {id}\n")), "{said}");
-        assert!(said.contains("could found a second cluster"), "{said}");
+        let output = command.log();
+        assert!(
+            output.contains(&format!("\ncluster-id = {id}\n")),
+            "{output}"
+        );
+        assert!(output.contains("could found a second cluster"), "{output}");
     }
     assert!(doctor(&cluster, 1).contains("could found a second cluster"));
     cluster.kill(0);
@@ -207,6 +210,9 @@ fn zookeepers_files_prevent_an_empty_cluster_but_not_a_members_restart() {
 
     let data = format!("--data={}/alone", cluster.folder().display());
     let checked = otterkeeper(&["serve", "--check", "--id=1", &data]);
-    let said = String::from_utf8_lossy(&checked.stderr);
-    assert!(said.contains("data holds ZooKeeper's data"), "{checked:?}");
+    let output = String::from_utf8_lossy(&checked.stderr);
+    assert!(
+        output.contains("data holds ZooKeeper's data"),
+        "{checked:?}"
+    );
 }

@@ -155,8 +155,8 @@ fn a_change_needs_a_majority_of_the_new_voters() {
     let server = &cluster.member(0).http;
     let auth = ["--server", server, "--auth", "digest:super:otter"];
     let output = otterkeeper(&[&["reconfig"][..], &auth, &["-remove", "2"]].concat());
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(said.contains("NEW_CONFIG_NO_QUORUM"), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(printed.contains("NEW_CONFIG_NO_QUORUM"), "{printed}");
     same_members(&cluster, &[0, 1], &["voter"; 3]);
     says(&cluster, &["remove", "3"], Ok("member 3 is removed"));
     says(
@@ -241,8 +241,8 @@ fn a_member_removed_while_away_hears_of_it_later() {
         cluster.run(away);
         wait_until_removed(&cluster, away);
         let removed = &cluster.member(away).http;
-        let (code, said) = http(removed, "GET", "/readyz").expect("it answers");
-        assert_eq!(code, 503, "{said}");
+        let (code, printed) = http(removed, "GET", "/readyz").expect("it answers");
+        assert_eq!(code, 503, "{printed}");
         let output = otterkeeper(&["ls", "/", "--server", removed]);
         let complaint = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(
@@ -260,17 +260,24 @@ fn doctor_tells_a_removed_server_from_a_member_that_is_down() {
     let (servers, gone) = (cluster.servers(), &cluster.member(2).http);
     let doctor = || {
         let output = otterkeeper(&["doctor", "--server", &servers]);
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        (output.status.code(), said)
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+        (output.status.code(), printed)
     };
-    let (code, said) = doctor();
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains(&format!("be reached ({gone})")), "{said}");
+    let (code, printed) = doctor();
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(
+        printed.contains(&format!("be reached ({gone})")),
+        "{printed}"
+    );
 
     says(&cluster, &["remove", "3"], Ok("member 3 is removed"));
-    wait_until("the address is only a warning", doctor, |(code, said)| {
-        *code == Some(0) && said.contains(&format!("nothing answers at {gone}"))
-    });
+    wait_until(
+        "the address is only a warning",
+        doctor,
+        |(code, printed)| {
+            *code == Some(0) && printed.contains(&format!("nothing answers at {gone}"))
+        },
+    );
 }
 
 /// ZooKeeper's `reconfig` removes, adds and changes members, and `/zookeeper/config` names their addresses
@@ -287,18 +294,18 @@ fn reconfig_takes_zookeepers_texts() {
         }
         args.extend(&words[1..]);
         let output = otterkeeper(&args);
-        let said = [output.stdout, output.stderr].concat();
-        let said = String::from_utf8_lossy(&said).into_owned();
-        (output.status.success(), said)
+        let printed = [output.stdout, output.stderr].concat();
+        let printed = String::from_utf8_lossy(&printed).into_owned();
+        (output.status.success(), printed)
     };
     let refused = |words: &[&str], auth: bool, why: &str| {
-        let (done, said) = run(words, auth);
-        assert!(!done && said.contains(why), "{words:?}: {said}");
+        let (done, printed) = run(words, auth);
+        assert!(!done && printed.contains(why), "{words:?}: {printed}");
     };
     let done = |words: &[&str]| {
-        let (done, said) = run(words, true);
-        assert!(done, "{words:?}: {said}");
-        said
+        let (done, printed) = run(words, true);
+        assert!(done, "{words:?}: {printed}");
+        printed
     };
     let clients = |cluster: &Cluster, members: &[usize]| {
         let of = |member: &usize| &*cluster.member(*member).zk;
@@ -344,10 +351,10 @@ fn reconfig_takes_zookeepers_texts() {
 
     // The second member leaves, and the first one changes its client address in the same request.
     let first = format!("server.1={server}:1:participant;10.0.0.1:2181");
-    let said = done(&["reconfig", "-add", &first, "-remove", "2"]);
+    let printed = done(&["reconfig", "-add", &first, "-remove", "2"]);
     assert!(
-        said.contains(";10.0.0.1:2181") && !said.contains("server.2="),
-        "{said}"
+        printed.contains(";10.0.0.1:2181") && !printed.contains("server.2="),
+        "{printed}"
     );
     same_members(&cluster, &[0, 2, 3], &["voter"; 3]);
     wait_until_removed(&cluster, 1);
@@ -359,16 +366,16 @@ fn says(cluster: &Cluster, words: &[&str], expected: Result<&str, &str>) {
     let mut args = vec!["cluster", words[0], "--server", &servers];
     args.extend(&words[1..]);
     let output = otterkeeper(&args);
-    let said = String::from_utf8_lossy(&output.stdout);
+    let printed = String::from_utf8_lossy(&output.stdout);
     let complained = String::from_utf8_lossy(&output.stderr);
     match expected {
         Ok(done) => assert_eq!(
-            (output.status.code(), said.trim()),
+            (output.status.code(), printed.trim()),
             (Some(0), done),
             "{complained}"
         ),
         Err(why) => {
-            assert_eq!(output.status.code(), Some(1), "{said}{complained}");
+            assert_eq!(output.status.code(), Some(1), "{printed}{complained}");
             assert!(complained.contains(why), "{words:?}: {complained}");
         }
     }

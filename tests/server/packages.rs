@@ -118,11 +118,11 @@ fn the_debian_package_follows_the_policy() {
     let mut lintian = Command::new("lintian");
     lintian.arg("--fail-on=error,warning").arg(package(".deb"));
     let output = lintian.output().expect("lintian is installed");
-    let said = [output.stdout, output.stderr].concat();
+    let printed = [output.stdout, output.stderr].concat();
     assert!(
         output.status.success(),
         "{}",
-        String::from_utf8_lossy(&said)
+        String::from_utf8_lossy(&printed)
     );
 }
 

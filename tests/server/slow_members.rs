@@ -125,10 +125,10 @@ fn a_live_voter_is_not_removed_during_a_promotion_unless_that_is_forced() {
     let _command = add(&cluster, new);
     wait_for_pending(&cluster, 0, &json!(4));
     let refused = otterkeeper(&["cluster", "remove", "3", "--server", &cluster.servers()]);
-    let said = String::from_utf8_lossy(&refused.stderr);
+    let output = String::from_utf8_lossy(&refused.stderr);
     assert!(
-        said.contains("the promotion of member 4 is pending"),
-        "{said}"
+        output.contains("the promotion of member 4 is pending"),
+        "{output}"
     );
     wait_for_pending(&cluster, 0, &json!(4));
 

@@ -39,19 +39,19 @@ fn every_example_of_the_page_is_true() {
     let mut rest = &*page;
     while let Some((before, behind)) = rest.split_once("```json\n") {
         let (text, behind) = behind.split_once("```\n").expect("an example ends");
-        let said = exchanges(text);
-        assert!(!said.is_empty(), "an example asks nothing:\n{text}");
+        let output = exchanges(text);
+        assert!(!output.is_empty(), "an example asks nothing:\n{text}");
         examples += 1;
-        let heard = run(&said);
-        for (said, heard) in said
+        let heard = run(&output);
+        for (output, heard) in output
             .iter()
             .zip(&heard)
-            .filter(|(said, heard)| said != heard)
+            .filter(|(output, heard)| output != heard)
         {
             write!(
                 wrong,
                 "\non the page:\n{}from the server:\n{}",
-                show(said),
+                show(output),
                 show(heard)
             )
             .unwrap();
@@ -149,7 +149,7 @@ fn until_the_end(socket: &mut Socket) -> (Vec<String>, Option<u16>) {
 }
 
 #[test]
-fn everything_that_is_said_in_json_is_on_the_page() {
+fn everything_in_the_json_is_on_the_page() {
     let page = fs::read_to_string(page()).unwrap();
     // A refusal of an unknown word lists the known ones.
     let refused = |text: &str| json::decode_request(text).unwrap_err().message;
@@ -235,7 +235,7 @@ struct Run {
 }
 
 /// Sends the example's lines again, and returns what arrives.
-fn run(said: &[Exchange]) -> Vec<Exchange> {
+fn run(output: &[Exchange]) -> Vec<Exchange> {
     let mut run = Run {
         cluster: Cluster::start(1),
         sockets: BTreeMap::new(),
@@ -248,7 +248,7 @@ fn run(said: &[Exchange]) -> Vec<Exchange> {
             answers: run.hear(answers.len()),
         }
     };
-    said.iter().map(again).collect()
+    output.iter().map(again).collect()
 }
 
 impl Run {

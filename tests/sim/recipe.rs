@@ -112,8 +112,8 @@ impl World {
         let limit = self.sim.now() + Span::from_ms(60_000);
         loop {
             self.step();
-            let said = |(who, told): &(ClientId, RecipeEvent)| *who == client && is(told);
-            if let Some((_, told)) = self.told().into_iter().find(said) {
+            let output = |(who, told): &(ClientId, RecipeEvent)| *who == client && is(told);
+            if let Some((_, told)) = self.told().into_iter().find(output) {
                 return told;
             }
             assert!(self.sim.now() < limit, "nothing is said in a minute");

@@ -43,8 +43,8 @@ fn wasm_and_native_agree() {
         .args(&files)
         .output()
         .expect("node.js runs");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "the wasm failed: {said}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "the wasm failed: {printed}");
 
     let found = String::from_utf8(output.stdout).expect("digests are digits");
     let found: Vec<u64> = found

@@ -75,10 +75,10 @@ fn whole_files_go_through_pipes_and_stay_private() {
         ("$ok backup a", "exists"),
     ] {
         let output = shell(&cluster, script);
-        let said = String::from_utf8_lossy(&output.stderr);
+        let printed = String::from_utf8_lossy(&output.stderr);
         assert!(
-            !output.status.success() && said.contains(cause),
-            "{script}: {said}"
+            !output.status.success() && printed.contains(cause),
+            "{script}: {printed}"
         );
     }
     assert!(!in_folder("half").exists());
@@ -102,10 +102,10 @@ fn a_terminal_is_no_pipe() {
             .stdin(terminal().unwrap())
             .stdout(terminal().unwrap());
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stderr);
+        let printed = String::from_utf8_lossy(&output.stderr);
         assert!(
-            !output.status.success() && said.contains("is a terminal"),
-            "{words}: {said}"
+            !output.status.success() && printed.contains("is a terminal"),
+            "{words}: {printed}"
         );
     }
 }

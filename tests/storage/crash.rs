@@ -532,9 +532,12 @@ fn a_shortened_segment_is_refused() {
         bytes.truncate(length as usize);
         files.create(&name).unwrap().write_at(0, &bytes).unwrap();
         let error = Wal::open(files, SALT, SEGMENT_BYTES).map(drop).unwrap_err();
-        let said = error.to_string();
-        assert!(matches!(error, WalError::Damaged(_)), "{said}");
-        assert!(said.contains(&name) && said.contains("shorter"), "{said}");
+        let output = error.to_string();
+        assert!(matches!(error, WalError::Damaged(_)), "{output}");
+        assert!(
+            output.contains(&name) && output.contains("shorter"),
+            "{output}"
+        );
     }
 }
 

@@ -30,16 +30,16 @@ pub(crate) fn assert_refused(cluster: &mut Cluster, cause: &str) {
         let before = cluster.log(0).len();
         cluster.run(0);
         let look = || {
-            let said = cluster.log(0).split_off(before);
-            (word(&cluster.member(0).zk, "isro") == "rw", said)
+            let output = cluster.log(0).split_off(before);
+            (word(&cluster.member(0).zk, "isro") == "rw", output)
         };
-        let is_decided = |(serves, said): &(bool, String)| *serves || said.contains(cause);
+        let is_decided = |(serves, output): &(bool, String)| *serves || output.contains(cause);
         let (serves, _) = wait_until("the member serves or refuses", look, is_decided);
         assert!(!serves, "it serves although {cause}");
         assert!(!cluster.ends(0));
-        let said = cluster.log(0).split_off(before);
-        assert!(said.contains("otterkeeper cluster replace"), "{said}");
-        assert!(said.contains("restore a backup"), "{said}");
+        let output = cluster.log(0).split_off(before);
+        assert!(output.contains("otterkeeper cluster replace"), "{output}");
+        assert!(output.contains("restore a backup"), "{output}");
     }
 }
 

@@ -54,12 +54,12 @@ async fn a_runaway_queue_is_stopped_named_and_drained() {
     (0..3).for_each(|number| cluster.kill(number));
     cluster.run_all();
     cluster.wait_all();
-    let (done, said) = cluster.try_command(2, "create /more data");
-    assert!(!done && said.contains("memory budget"), "{said}");
-    let (is_well, said) = cluster.try_command(0, "doctor");
+    let (done, output) = cluster.try_command(2, "create /more data");
+    assert!(!done && output.contains("memory budget"), "{output}");
+    let (is_well, output) = cluster.try_command(0, "doctor");
     assert!(
-        !is_well && said.contains("subtrees: /queues/jobs/entries ("),
-        "{said}"
+        !is_well && output.contains("subtrees: /queues/jobs/entries ("),
+        "{output}"
     );
     assert!(
         !doctor(&cluster, 0).contains("/queues"),
@@ -143,8 +143,11 @@ fn doctor_names_the_runaway_among_many_tenants() {
         }
     }
     run_away(zk, "/tenants/t777/queue/job-", 100_000, SEQUENTIAL);
-    let said = doctor(&cluster, 0);
-    assert!(said.contains("subtrees: /tenants/t777/queue ("), "{said}");
+    let output = doctor(&cluster, 0);
+    assert!(
+        output.contains("subtrees: /tenants/t777/queue ("),
+        "{output}"
+    );
 }
 
 #[test]
@@ -180,13 +183,13 @@ fn check_and_restore_warn_of_data_that_exceeds_the_budget() {
         let config = format!("{folder}/{budget}.toml");
         let settings = format!("id = 1\ndata = '{folder}/{budget}'\nmemory-bytes = '{budget}'");
         std::fs::write(&config, settings).unwrap();
-        for said in [
+        for printed in [
             check(budget),
             run(&["restore", &backup, "--config", &config]),
         ] {
-            let warns = said.contains("warning: the tree needs") && said.contains(described);
-            assert_eq!(said.contains("warning"), is_exceeded, "{said}");
-            assert_eq!(warns, is_exceeded, "{said}");
+            let warns = printed.contains("warning: the tree needs") && printed.contains(described);
+            assert_eq!(printed.contains("warning"), is_exceeded, "{printed}");
+            assert_eq!(warns, is_exceeded, "{printed}");
         }
     }
 }

@@ -40,9 +40,9 @@ fn one_directory_makes_a_new_cluster() {
     // Without a leader the last member shows what it has.
     let mode = || word(&cluster.member(2).zk, "isro");
     wait_until("the last member is read-only", mode, |mode| mode == "ro");
-    let (exported, said) = does(&["export", "--server", &third, "/"]);
+    let (exported, output) = does(&["export", "--server", &third, "/"]);
     assert!(exported.contains("precious"), "{exported}");
-    assert!(said.contains("may be stale"), "{said}");
+    assert!(output.contains("may be stale"), "{output}");
 
     let data = cluster.data(0).display().to_string();
     let recover = ["recover", "--id", "1", "--data", &data];
@@ -140,13 +140,13 @@ async fn a_backup_makes_a_new_cluster() {
     let backup = async {
         let args = ["backup", &file, "--server", &addresses[1]].map(str::to_owned);
         let run = move || does(&args.each_ref().map(String::as_str));
-        let said = spawn_blocking(run).await;
+        let output = spawn_blocking(run).await;
         is_saved.set(true);
-        said.expect("it ends")
+        output.expect("it ends")
     };
-    let ((), (said, _)) = tokio::join!(writer, backup);
-    assert!(said.contains("znodes and 1 sessions"), "{said}");
-    assert_eq!(does(&["backup", "verify", &file]).0, said);
+    let ((), (output, _)) = tokio::join!(writer, backup);
+    assert!(output.contains("znodes and 1 sessions"), "{output}");
+    assert_eq!(does(&["backup", "verify", &file]).0, output);
     fails(&["backup", &file, "--server", &addresses[1]], "exists");
 
     let half = folder.join("half").display().to_string();
@@ -213,11 +213,11 @@ fn a_check_compares_directories_and_changes_nothing() {
     let [first, second, third] =
         [0, 1, 2].map(|at| format!("--data={}", cluster.data(at).display()));
     let before = [0, 1].map(|number| files(&cluster.data(number)));
-    let (said, _) = does(&["recover", "--check", &first, &second, &third]);
-    assert!(said.contains("another process is using it"), "{said}");
+    let (output, _) = does(&["recover", "--check", &first, &second, &third]);
+    assert!(output.contains("another process is using it"), "{output}");
     assert!(
-        said.contains(&format!("Recover {}:", cluster.data(1).display())),
-        "{said}"
+        output.contains(&format!("Recover {}:", cluster.data(1).display())),
+        "{output}"
     );
     assert!(before == [0, 1].map(|number| files(&cluster.data(number))));
 }
@@ -355,7 +355,7 @@ fn does(args: &[&str]) -> (String, String) {
 
 fn fails(args: &[&str], why: &str) {
     let output = otterkeeper(args);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(1), "{args:?}: {said}");
-    assert!(said.contains(why), "{args:?}: {said}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{args:?}: {printed}");
+    assert!(printed.contains(why), "{args:?}: {printed}");
 }

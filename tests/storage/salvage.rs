@@ -85,9 +85,12 @@ fn one_flipped_bit_loses_nothing() {
         (&data.join("identity"), 60),
     ] {
         flip(file, offset);
-        let (is_complete, said, saved) = export(&cluster);
-        assert!(is_complete && saved == all, "{file:?} at {offset}: {said}");
-        assert!(said.ends_with("nothing is missing\n"), "{said}");
+        let (is_complete, output, saved) = export(&cluster);
+        assert!(
+            is_complete && saved == all,
+            "{file:?} at {offset}: {output}"
+        );
+        assert!(output.ends_with("nothing is missing\n"), "{output}");
         flip(file, offset);
     }
 }
@@ -101,41 +104,41 @@ fn lost_sectors_cost_exactly_what_the_report_says() {
         file_in(&data.join("log"), ".wal"),
     );
     let losses = || {
-        let (is_complete, said, saved) = export(&cluster);
+        let (is_complete, output, saved) = export(&cluster);
         assert!(
             saved.is_subset(&all) && is_complete == (saved == all),
-            "{said}"
+            "{output}"
         );
-        (numbers(all.difference(&saved)), said)
+        (numbers(all.difference(&saved)), output)
     };
     wipe_sector(&log, 950_000);
-    let (lost, said) = losses();
+    let (lost, output) = losses();
     assert!(
-        said.contains("of them are unreadable") && lost.len() < 30,
-        "{said}"
+        output.contains("of them are unreadable") && lost.len() < 30,
+        "{output}"
     );
     assert!(
         lost[2..]
             .iter()
-            .all(|it| said.contains(&format!("writes to /{it}\n"))),
-        "{said}"
+            .all(|it| output.contains(&format!("writes to /{it}\n"))),
+        "{output}"
     );
 
     put_back();
     wipe_sector(&snapshot, 400_000);
     assert!(losses().0.is_empty(), "the log still has everything");
     wipe_sector(&log, 100_000);
-    let (lost, said) = losses();
+    let (lost, output) = losses();
     assert!(
-        said.contains(&format!(": {} znodes of the snapshot", lost.len())),
-        "{said}"
+        output.contains(&format!(": {} znodes of the snapshot", lost.len())),
+        "{output}"
     );
     let between = format!(
         "between /{} and /{},",
         lost[0] - 1,
         lost[lost.len() - 1] + 1
     );
-    assert!(said.contains(&between), "{said}");
+    assert!(output.contains(&between), "{output}");
 
     // The description at the start of the file is not needed.
     (30..40).for_each(|offset| flip(&snapshot, offset));
@@ -166,9 +169,9 @@ fn an_end_that_cannot_be_proved_is_reported() {
         cluster.copy(0),
     );
     let assert_uncertain = |cluster: &Cluster, znodes| {
-        let (is_complete, said, saved) = export(cluster);
-        assert!(!is_complete && saved.len() == znodes, "{said}");
-        assert!(said.contains("end of the log is not certain"), "{said}");
+        let (is_complete, output, saved) = export(cluster);
+        assert!(!is_complete && saved.len() == znodes, "{output}");
+        assert!(output.contains("end of the log is not certain"), "{output}");
     };
 
     // The group that seals the log is readable, but no entry follows the gap.

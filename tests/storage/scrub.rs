@@ -122,8 +122,11 @@ pub(crate) fn without_directory() -> Cluster {
 fn a_lost_directory_raises_the_alarm_and_stops_nothing() {
     let cluster = without_directory();
     cluster.command(0, "create /still");
-    let (is_well, said) = cluster.try_command(0, "doctor");
-    assert!(!is_well && said.contains("otterkeeper backup"), "{said}");
+    let (is_well, output) = cluster.try_command(0, "doctor");
+    assert!(
+        !is_well && output.contains("otterkeeper backup"),
+        "{output}"
+    );
     assert!(!cluster.data(0).exists());
 }
 
@@ -199,10 +202,10 @@ fn a_leader_with_corrupt_memory_keeps_its_files_and_hands_over() {
             .contains("database-4")
     );
     assert_ne!(cluster.wait_for_leader(), leader);
-    let (is_well, said) = cluster.try_command(absent, "doctor");
+    let (is_well, output) = cluster.try_command(absent, "doctor");
     assert!(
-        !is_well && said.contains("restart it to load them"),
-        "{said}"
+        !is_well && output.contains("restart it to load them"),
+        "{output}"
     );
 
     cluster.stop(leader);

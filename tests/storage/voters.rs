@@ -24,8 +24,11 @@ fn a_voter_that_is_too_small_is_refused_or_named_and_its_removal_lifts_the_limit
 
     let add = format!("cluster add 2 ws://{}", cluster.member(small).http);
     let refuse = |command: &str| {
-        let (done, said) = cluster.try_command(0, command);
-        assert!(!done && said.contains("allows a tree of 16 MiB"), "{said}");
+        let (done, output) = cluster.try_command(0, command);
+        assert!(
+            !done && output.contains("allows a tree of 16 MiB"),
+            "{output}"
+        );
     };
     refuse(&add);
     cluster.command(0, &format!("{add} --learner"));
@@ -37,8 +40,11 @@ fn a_voter_that_is_too_small_is_refused_or_named_and_its_removal_lifts_the_limit
     let is_full = || metric(&cluster.member(0).http, "tree_full");
     wait_until("the tree is full", is_full, |it| *it == Some(1));
     for command in ["create /after data", "doctor"] {
-        let (done, said) = cluster.try_command(0, command);
-        assert!(!done && said.contains("member 2 has the least"), "{said}");
+        let (done, output) = cluster.try_command(0, command);
+        assert!(
+            !done && output.contains("member 2 has the least"),
+            "{output}"
+        );
     }
     cluster.command(0, "cluster remove 2");
     cluster.command(0, "create /after data");
@@ -54,8 +60,8 @@ fn may_stop_does_not_count_on_a_member_without_its_directory() {
     wait_until(
         "member 1 must not stop",
         || cluster.try_command(0, "cluster may-stop 1"),
-        |(may, said)| !may && said.contains("member 3 has lost its data directory"),
+        |(may, output)| !may && output.contains("member 3 has lost its data directory"),
     );
-    let (may, said) = cluster.try_command(0, "cluster may-stop 3 --wait 30s");
-    assert!(may && said.contains("would not start again"), "{said}");
+    let (may, output) = cluster.try_command(0, "cluster may-stop 3 --wait 30s");
+    assert!(may && output.contains("would not start again"), "{output}");
 }

@@ -102,9 +102,9 @@ impl Container {
         let blocks = blocks(section);
         assert!(!blocks.is_empty(), "{section}");
         let script = blocks.join("\n");
-        let said = self.run(&anywhere(&script));
-        println!("* {section}\n{said}");
-        said
+        let output = self.run(&anywhere(&script));
+        println!("* {section}\n{output}");
+        output
     }
 }
 
@@ -133,9 +133,9 @@ fn a_swap_survives_a_reboot_and_the_purge() {
     machine.serves("zookeeper");
     machine.create("before");
 
-    let said = machine.follow("swap-the-binary");
-    assert!(said.contains("the running ZooKeeper agrees"), "{said}");
-    assert!(said.contains(&format!("instead of {store}")), "{said}");
+    let output = machine.follow("swap-the-binary");
+    assert!(output.contains("the running ZooKeeper agrees"), "{output}");
+    assert!(output.contains(&format!("instead of {store}")), "{output}");
     machine.serves("otterkeeper");
     machine.create("swapped");
     let readable = |user: &str| {
@@ -155,8 +155,8 @@ fn a_swap_survives_a_reboot_and_the_purge() {
     machine.serves("otterkeeper");
     machine.create("rebooted");
 
-    let said = machine.follow("clean-up");
-    assert!(!said.contains("would delete"), "{said}");
+    let output = machine.follow("clean-up");
+    assert!(!output.contains("would delete"), "{output}");
     machine.run(&format!("test ! -e {MANUALS_DIR}"));
     machine.create("purged");
     machine.run("systemctl restart otterkeeper");
@@ -199,10 +199,10 @@ fn the_way_back_survives_a_reboot_and_allows_another_swap() {
          while pgrep -x java; do sleep 0.1; done",
     );
 
-    let said = machine.follow("back-to-zookeeper");
+    let output = machine.follow("back-to-zookeeper");
     for line in blocks("back-to-zookeeper").join("\n").lines() {
         assert!(
-            !line.starts_with("systemctl") || said.contains(line),
+            !line.starts_with("systemctl") || output.contains(line),
             "{line}"
         );
     }
@@ -276,8 +276,8 @@ fn a_member_of_an_earlier_swap_is_warned_and_moved() {
     machine.serves("otterkeeper");
     machine.run("systemctl start zookeeper");
     machine.serves("otterkeeper");
-    let said = machine.follow("clean-up");
-    assert!(!said.contains("would delete"), "{said}");
+    let output = machine.follow("clean-up");
+    assert!(!output.contains("would delete"), "{output}");
     machine.run("systemctl restart otterkeeper");
     machine.serves("otterkeeper");
     machine.has(&["before", "swapped"]);

@@ -23,9 +23,9 @@ fn kazoos_recipes_keep_their_promises_while_leaders_die() {
     let mut cluster = start_with_default_timers();
     let mut driver = converse("zookeeper/kazoo/recipes.py", &cluster);
     let mut ears = driver.stdin.take().expect("it was asked for");
-    let said = BufReader::new(driver.stdout.take().expect("it was asked for"));
+    let output = BufReader::new(driver.stdout.take().expect("it was asked for"));
     let mut recipes = 0;
-    for line in said.lines() {
+    for line in output.lines() {
         let line = line.expect("the driver speaks UTF-8");
         if line != "kill" {
             recipes += u32::from(line.starts_with("* "));
@@ -55,10 +55,10 @@ fn what_deployments_do_day_by_day_goes_as_with_zookeeper() {
         .stderr(Stdio::inherit())
         .output()
         .expect("Python starts");
-    let said = String::from_utf8(output.stdout).expect("it speaks UTF-8");
-    print!("{said}");
+    let printed = String::from_utf8(output.stdout).expect("it speaks UTF-8");
+    print!("{printed}");
     assert!(output.status.success(), "a task went wrong: see above");
-    assert_eq!(said.lines().count(), 9, "a task was left out");
+    assert_eq!(printed.lines().count(), 9, "a task was left out");
 }
 
 fn start_with_default_timers() -> Cluster {
@@ -80,18 +80,18 @@ fn converse(script: &str, cluster: &Cluster) -> Process {
 struct Kazoo {
     _process: Process,
     asks: ChildStdin,
-    said: Lines<BufReader<ChildStdout>>,
+    output: Lines<BufReader<ChildStdout>>,
 }
 
 impl Kazoo {
     fn start(cluster: &Cluster) -> Self {
         let mut process = converse("zookeeper/kazoo/beside.py", cluster);
         let asks = process.stdin.take().expect("it was asked for");
-        let said = BufReader::new(process.stdout.take().expect("it was asked for"));
+        let output = BufReader::new(process.stdout.take().expect("it was asked for"));
         Self {
             _process: process,
             asks,
-            said: said.lines(),
+            output: output.lines(),
         }
     }
 
@@ -100,7 +100,7 @@ impl Kazoo {
     }
 
     fn answer(&mut self) -> String {
-        self.said.next().expect("it answers").expect("text")
+        self.output.next().expect("it answers").expect("text")
     }
 
     /// Tries to acquire a lock within this time.

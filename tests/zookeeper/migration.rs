@@ -172,8 +172,8 @@ fn files_of_each_version_are_read() {
         ];
         let done = otterkeeper(&import);
         assert!(done.status.success(), "{done:?}");
-        let said = String::from_utf8_lossy(&done.stdout);
-        assert!(said.contains("ephemeral znodes (1)"), "{said}");
+        let output = String::from_utf8_lossy(&done.stdout);
+        assert!(output.contains("ephemeral znodes (1)"), "{output}");
         cluster.run(0);
         cluster.wait(0);
         let here = runtime().block_on(read_member(&cluster, 0));
@@ -237,15 +237,15 @@ fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
     fs::write(back.join("myid"), "1").expect("there is room");
     fs::write(inner.join("currentEpoch"), "1").expect("there is room");
     for (directory, why) in [(&back, "is not empty"), (&inner, "dataDir")] {
-        let (is_done, said) = export(directory);
-        assert!(!is_done && said.contains(why), "{said}");
+        let (is_done, output) = export(directory);
+        assert!(!is_done && output.contains(why), "{output}");
     }
     assert_eq!(fs::read_dir(&inner).expect("it is there").count(), 1);
 
     fs::remove_file(inner.join("currentEpoch")).expect("it is there");
-    let (is_done, said) = export(&back);
-    assert!(is_done && said.contains("Stop all clients"), "{said}");
-    assert!(!said.contains("extendedTypesEnabled"), "{said}");
+    let (is_done, output) = export(&back);
+    assert!(is_done && output.contains("Stop all clients"), "{output}");
+    assert!(!output.contains("extendedTypesEnabled"), "{output}");
 
     runtime().block_on(async {
         let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
@@ -259,8 +259,11 @@ fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
             .await
             .expect("it is new");
     });
-    let (is_done, said) = export(&cluster.folder().join("with-ttl"));
-    assert!(is_done && said.contains("extendedTypesEnabled"), "{said}");
+    let (is_done, output) = export(&cluster.folder().join("with-ttl"));
+    assert!(
+        is_done && output.contains("extendedTypesEnabled"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -275,9 +278,9 @@ fn files_with_damage_are_named() {
         }
         change(&copy);
         let done = otterkeeper(&["import-zookeeper", "--check", &copy.display().to_string()]);
-        let said = [done.stdout, done.stderr].concat();
-        let said = String::from_utf8_lossy(&said);
-        assert!(said.contains(expected), "{expected}: {said}");
+        let output = [done.stdout, done.stderr].concat();
+        let output = String::from_utf8_lossy(&output);
+        assert!(output.contains(expected), "{expected}: {output}");
         fs::remove_dir_all(&copy).expect("it can be removed");
     };
     let edit = |file: &str, edit: &dyn Fn(&mut Vec<u8>)| {

@@ -291,16 +291,16 @@ fn trap_10_auth_counts_for_what_comes_behind_it() {
         op::SET_DATA,
         &Jute::default().text(b"/mine").text(b"").int(0),
     );
-    let mut said = |op| {
+    let mut output = |op| {
         let answer = client.answer(op);
         (answer.xid, answer.error)
     };
-    assert_eq!(said(op::CREATE), (1, 0));
-    assert_eq!(said(op::SET_DATA), (2, NO_AUTH));
-    assert_eq!(said(op::GET_DATA), (3, NO_AUTH));
-    assert_eq!(said(op::AUTH), (-4, 0));
-    assert_eq!(said(op::GET_DATA), (4, 0));
-    assert_eq!(said(op::SET_DATA), (5, 0));
+    assert_eq!(output(op::CREATE), (1, 0));
+    assert_eq!(output(op::SET_DATA), (2, NO_AUTH));
+    assert_eq!(output(op::GET_DATA), (3, NO_AUTH));
+    assert_eq!(output(op::AUTH), (-4, 0));
+    assert_eq!(output(op::GET_DATA), (4, 0));
+    assert_eq!(output(op::SET_DATA), (5, 0));
 }
 
 #[test]

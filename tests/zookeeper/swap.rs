@@ -291,10 +291,10 @@ fn the_check_compares_the_files_with_the_running_server() {
         );
         let check = otterkeeper(&["serve", "--check", &cfg]);
         assert_eq!(check.status.success(), passes, "{check:?}");
-        let said = String::from_utf8_lossy(if passes { &check.stdout } else { &check.stderr });
+        let output = String::from_utf8_lossy(if passes { &check.stdout } else { &check.stderr });
         assert!(
-            said.contains("znodes as of zxid 0x2") && said.contains("the running ZooKeeper"),
-            "{said}"
+            output.contains("znodes as of zxid 0x2") && output.contains("the running ZooKeeper"),
+            "{output}"
         );
     }
     let import = otterkeeper(&["import-zookeeper", "--check", &cfg]);
@@ -313,16 +313,19 @@ fn saved_settings_are_pinned_and_their_data_is_judged_again() {
     let cfg = format!("--zoo-cfg={}", site.cfg(1).display());
     let serve = |flags: &[&str], passes: bool, part: &str| {
         let output = otterkeeper(&[&["serve"], flags].concat());
-        let said = String::from_utf8_lossy(if passes {
+        let printed = String::from_utf8_lossy(if passes {
             &output.stdout
         } else {
             &output.stderr
         });
         assert!(
-            output.status.success() == passes && said.contains(part),
+            output.status.success() == passes && printed.contains(part),
             "{output:?}"
         );
-        assert!(!said.contains("agrees") && !said.contains("hush"), "{said}");
+        assert!(
+            !printed.contains("agrees") && !printed.contains("hush"),
+            "{printed}"
+        );
     };
     serve(
         &[&cfg, "--check", "--request-bytes=21"],

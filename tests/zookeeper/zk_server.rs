@@ -81,12 +81,12 @@ impl Machine {
     #[track_caller]
     fn check(&self, args: &[&str], code: i32, expected: &str) -> String {
         let output = self.command(args).output().unwrap();
-        let (said, errors) = (
+        let (printed, errors) = (
             String::from_utf8_lossy(&output.stdout),
             String::from_utf8_lossy(&output.stderr),
         );
         assert_eq!(
-            (output.status.code(), &*said),
+            (output.status.code(), &*printed),
             (Some(code), expected),
             "{errors}"
         );

@@ -170,7 +170,7 @@ fn archive(folder: &Path, root: &Path) -> Result<PathBuf> {
 }
 
 fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
-    let architecture = said(Command::new("dpkg").arg("--print-architecture"))?;
+    let architecture = stdout_of(Command::new("dpkg").arg("--print-architecture"))?;
     let libc = needed_libc(&root.join(BINARY))?;
     let source = crate::root().join("deploy/debian");
     follow_debian_policy(&source, root)?;
@@ -202,7 +202,7 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
 
 /// The newest version of glibc that the dynamic linker will ask for.
 fn needed_libc(binary: &Path) -> Result<String> {
-    let headers = said(Command::new("objdump").arg("--private-headers").arg(binary))?;
+    let headers = stdout_of(Command::new("objdump").arg("--private-headers").arg(binary))?;
     let minor = |word: &str| match word {
         "GLIBC_ABI_DT_RELR" => Some(36),
         _ => word
@@ -235,7 +235,7 @@ fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
     let changelog = fs::read_to_string(source.join("changelog"))?
         .replace("{version}", VERSION)
         .replace("{maintainer}", &maintainer())
-        .replace("{date}", &said(Command::new("date").arg("-uR"))?);
+        .replace("{date}", &stdout_of(Command::new("date").arg("-uR"))?);
     fs::write(documents.join("changelog"), changelog)?;
     Step::new("compress the changelog", "gzip")
         .args(&["-9n"])
@@ -253,7 +253,7 @@ fn maintainer() -> String {
 }
 
 /// What a program prints.
-fn said(command: &mut Command) -> Result<String> {
+fn stdout_of(command: &mut Command) -> Result<String> {
     let output = command.output()?;
     ensure!(output.status.success(), "{command:?} fails");
     Ok(String::from_utf8(output.stdout)?.trim().to_owned())

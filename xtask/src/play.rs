@@ -192,8 +192,8 @@ fn run(options: &Options, server: &Path, page: SocketAddr, on_ready: impl FnOnce
         return outcome;
     }
     outcome.with_context(|| {
-        let said = fs::read_to_string(&log).unwrap_or_default();
-        let lines: Vec<&str> = said.lines().collect();
+        let output = fs::read_to_string(&log).unwrap_or_default();
+        let lines: Vec<&str> = output.lines().collect();
         let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
         format!(
             "the nodes failed; the end of their log:\n{}",

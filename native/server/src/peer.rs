@@ -42,7 +42,7 @@ use otterkeeper_node::wire::message::PeerMessage;
 use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::Data;
 
-use self::addresses::Said;
+use self::addresses::Advertised;
 pub(crate) use self::addresses::own_address;
 pub(crate) use self::contact::Contact;
 pub use self::link::frame_limits;
@@ -71,7 +71,7 @@ pub struct Peers(Rc<Shared>);
 struct Shared {
     life: Life,
     /// What this member says of its addresses.
-    said: RefCell<Said>,
+    advertised: RefCell<Advertised>,
     /// This process, as another one may claim to be the same member.
     process: RefCell<Option<Process>>,
     warnings: Warnings,
@@ -99,7 +99,7 @@ struct Peer {
     /// Where this member reached the peer last; empty if only the peer has dialled.
     dialled: RefCell<String>,
     /// What the peer said of itself in its last handshake.
-    said: RefCell<Said>,
+    advertised: RefCell<Advertised>,
     lanes: [Lane; 2],
     traffic: Traffic,
     questions: Questions,
@@ -135,10 +135,10 @@ impl Peers {
             .filter(|(id, _)| **id != identity.node)
             .map(|(id, address)| (*id, Peer::new(address, listed(id), &held)))
             .collect();
-        let said = Said::new(settings, identity);
+        let advertised = Advertised::new(settings, identity);
         Self(Rc::new_cyclic(|network: &Weak<Shared>| Shared {
             life: Life::new(started, data, importer, network.clone()),
-            said: RefCell::new(said),
+            advertised: RefCell::new(advertised),
             peers: RefCell::new(peers),
             process: RefCell::default(),
             warnings: Warnings::default(),
@@ -168,7 +168,7 @@ impl Peers {
     pub(crate) fn admin_addresses(&self) -> Vec<(NodeId, String)> {
         let peers = self.0.peers.borrow();
         let admin = |id: &NodeId| {
-            let admin = peers.get(id)?.said.borrow().admin.clone();
+            let admin = peers.get(id)?.advertised.borrow().admin.clone();
             (!admin.is_empty()).then_some(admin)
         };
         let known = self.addresses().into_iter();
@@ -291,7 +291,7 @@ impl Peer {
             address: RefCell::new(address.to_owned()),
             listed: listed.to_owned(),
             dialled: RefCell::default(),
-            said: RefCell::default(),
+            advertised: RefCell::default(),
             process: RefCell::default(),
             clock: Cell::default(),
             lacks_room: Cell::default(),

@@ -107,10 +107,10 @@ fn a_pending_removal_waits_visibly_for_a_majority_and_can_be_cancelled() {
     let server = &cluster.member(0).http;
     for verb in ["cancel", "remove"] {
         let refused = otterkeeper(&["cluster", verb, "4", "--server", server]);
-        let said = String::from_utf8_lossy(&refused.stderr);
+        let output = String::from_utf8_lossy(&refused.stderr);
         assert!(
-            said.contains("the removal of member 1 is pending"),
-            "{said}"
+            output.contains("the removal of member 1 is pending"),
+            "{output}"
         );
     }
     // This forces only its own removal.

@@ -82,8 +82,8 @@ fn saved_settings_import_the_data_and_keep_zookeepers_limits() {
 
     let config = format!("--config={}", file.display());
     let contradicted = otterkeeper(&["serve", &config, "--check", "--request-bytes=1MiB"]);
-    let said = String::from_utf8_lossy(&contradicted.stderr);
-    assert!(said.contains("pinned"), "{contradicted:?}");
+    let output = String::from_utf8_lossy(&contradicted.stderr);
+    assert!(output.contains("pinned"), "{contradicted:?}");
 
     let mut command = serve(binary());
     let _server = Process::logged("the server", command.args([&*config, "--discovery-ms=0"]));

@@ -223,10 +223,10 @@ impl Reader {
         }
         let http = &self.cluster.member(0).http;
         let text = format!("const location = {{ host: \"{http}\" }};\n{EXIT_AFTER_WORLD}\n{text}");
-        let said = self.succeed("node", &[sockets[0], sockets[1], &text])?;
-        match said.contains("world") && !said.contains("\"error\":") {
+        let output = self.succeed("node", &[sockets[0], sockets[1], &text])?;
+        match output.contains("world") && !output.contains("\"error\":") {
             true => Ok(()),
-            false => Err(said),
+            false => Err(output),
         }
     }
 
@@ -251,11 +251,11 @@ impl Reader {
             .stdin(Stdio::null())
             .output()
             .map_err(|error| format!("{program}: {error}"))?;
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
         let complained = String::from_utf8_lossy(&output.stderr);
         match output.status.success() {
-            true => Ok(said),
-            false => Err(format!("{}\n{said}{complained}", output.status)),
+            true => Ok(printed),
+            false => Err(format!("{}\n{printed}{complained}", output.status)),
         }
     }
 }

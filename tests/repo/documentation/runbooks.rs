@@ -50,24 +50,24 @@ fn unnoticed(
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
     prepare(&mut machines);
-    let said = machines.follow(section);
+    let output = machines.follow(section);
     machines.wait_for_voters(voters);
     let outcome = clients.finish(&machines);
     assert_eq!(outcome.missing, Vec::<u64>::new());
     assert!(!outcome.lock_was_lost, "the holder lost its lock");
-    (machines, said)
+    (machines, output)
 }
 
 #[test]
 fn a_member_is_added() {
-    let (_, said) = unnoticed(|_| {}, "add-a-member", &[1, 2, 3, 4]);
-    assert_eq!(said, "member 4 is a voter\n");
+    let (_, output) = unnoticed(|_| {}, "add-a-member", &[1, 2, 3, 4]);
+    assert_eq!(output, "member 4 is a voter\n");
 }
 
 #[test]
 fn a_learner_is_added_and_promoted() {
-    let (_, said) = unnoticed(|_| {}, "add-a-learner", &[1, 2, 3, 4]);
-    assert_eq!(said, "member 4 is a learner\nmember 4 is a voter\n");
+    let (_, output) = unnoticed(|_| {}, "add-a-learner", &[1, 2, 3, 4]);
+    assert_eq!(output, "member 4 is a learner\nmember 4 is a voter\n");
 }
 
 #[test]
@@ -115,8 +115,8 @@ fn the_writes_of_a_halted_member_are_saved() {
     machines
         .operator
         .wait_for_output("otterkeeper delete /only-here && echo done", "done");
-    let said = machines.follow("save-the-writes-of-a-halted-member");
-    assert!(said.contains("/only-here"), "{said}");
+    let output = machines.follow("save-the-writes-of-a-halted-member");
+    assert!(output.contains("/only-here"), "{output}");
     let saved =
         fs::read_to_string(machines.operator.home().join("halted.jsonl")).expect("it was saved");
     assert!(saved.contains("precious"), "{saved}");
@@ -131,10 +131,10 @@ fn a_backup_is_restored() {
     let saved = clients.acknowledged();
     machines.follow("back-up");
     clients.wait_for_writes();
-    let said = machines.follow("restore-a-backup");
+    let output = machines.follow("restore-a-backup");
     assert!(
-        said.ends_with("member 2 is a voter\nmember 3 is a voter\n"),
-        "{said}"
+        output.ends_with("member 2 is a voter\nmember 3 is a voter\n"),
+        "{output}"
     );
     machines.wait_for_voters(&[1, 2, 3]);
     clients.wait_until_lock_is_handed_over();
@@ -238,8 +238,8 @@ fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
             .on(id, "/var/lib/otterkeeper/data/log/0000000000000001.wal");
         crate::storage::scrub::flip(log.as_ref(), 550);
     }
-    let said = machines.follow("salvage-a-damaged-directory");
-    assert!(said.contains("nothing is missing"), "{said}");
+    let output = machines.follow("salvage-a-damaged-directory");
+    assert!(output.contains("nothing is missing"), "{output}");
     machines
         .operator
         .wait_for_output("otterkeeper get /kept", "precious");

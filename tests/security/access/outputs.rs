@@ -40,8 +40,8 @@ fn no_log_level_prints_secrets_or_data() {
     let add = || server.run(&["cluster", "add", "2", &url, "--admin-token", TOKEN]);
     wait_until("member 2 is added", add, |(done, _)| *done);
 
-    let (done, said) = server.run(&["set", "/app", DATA, "--auth", &format!("digest:{ANN}")]);
-    assert!(done, "{said}");
+    let (done, output) = server.run(&["set", "/app", DATA, "--auth", &format!("digest:{ANN}")]);
+    assert!(done, "{output}");
     let connected = block_on(async {
         let ann = server.user(ANN);
         let set = format!(r#","path":"/app","data":"{DATA}""#);

@@ -94,7 +94,9 @@ impl Site {
     #[track_caller]
     pub(crate) fn wait(&self, address: &str) {
         let status = || word(&self.fill(address), "srvr");
-        wait_until("the server serves", status, |said| said.contains("Mode: "));
+        wait_until("the server serves", status, |output| {
+            output.contains("Mode: ")
+        });
     }
 
     /// Those of the ways that get in at this address. Both lists have blanks between their items.

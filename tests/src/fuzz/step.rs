@@ -290,7 +290,7 @@ impl Subject {
             match output {
                 NodeOutput::Write { id, records } => self.disk.write(id, records),
                 NodeOutput::Save { id, part } => self.disk.save(id, part),
-                NodeOutput::Send { to, message } => self.said(to, message),
+                NodeOutput::Send { to, message } => self.check_sent(to, message),
                 NodeOutput::Reply { reply, .. } => {
                     if let Ok(Response::Connected {
                         session, password, ..
@@ -308,7 +308,7 @@ impl Subject {
     }
 
     /// Checks that any crash at this moment keeps what the message states.
-    fn said(&mut self, to: NodeId, message: PeerMessage) {
+    fn check_sent(&mut self, to: NodeId, message: PeerMessage) {
         assert_ne!(to, ME, "it sends to itself");
         let durable = self.disk.synced().vote;
         match message {

@@ -89,15 +89,16 @@ impl Container {
             .env("DEBIAN_FRONTEND", "noninteractive")
             .output()
             .expect("nsenter starts");
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        (output.status.success(), said)
+        let printed =
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.success(), printed)
     }
 
     #[track_caller]
     pub(super) fn run(&self, script: &str) -> String {
-        let (passes, said) = self.attempt(script);
-        assert!(passes, "{script}\n{said}");
-        said
+        let (passes, output) = self.attempt(script);
+        assert!(passes, "{script}\n{output}");
+        output
     }
 }
 

@@ -24,7 +24,7 @@ use otterkeeper_tests::process::Cluster;
 
 use self::action::Action;
 use self::compare::{DIFFERENCES, Pair, Pairing, Verdict};
-use self::side::{SLOTS, Said, Side};
+use self::side::{Received, SLOTS, Side};
 use self::stream::Stream;
 use super::servers::{Lives, ZooKeeper};
 use crate::zookeeper::answer::op;
@@ -249,12 +249,12 @@ impl Run {
         true
     }
 
-    fn count(&mut self, said: &[Said]) {
-        for said in said {
-            match said {
-                Said::Answer(answer) if answer.is_event() => self.events += 1,
-                Said::Answer(_) => self.answers += 1,
-                Said::Closed => {}
+    fn count(&mut self, received: &[Received]) {
+        for received in received {
+            match received {
+                Received::Answer(answer) if answer.is_event() => self.events += 1,
+                Received::Answer(_) => self.answers += 1,
+                Received::Closed => {}
             }
         }
     }
@@ -297,25 +297,26 @@ fn drain(sides: &mut [Side; 2]) {
 
 /// The replies and events of both sides. A sync at a follower of ZooKeeper overtakes an event now and then,
 /// so the side with fewer events is asked again.
-fn hear(sides: &mut [Side; 2]) -> [[Vec<Said>; SLOTS]; 2] {
+fn hear(sides: &mut [Side; 2]) -> [[Vec<Received>; SLOTS]; 2] {
     const ATTEMPTS: usize = 5;
     const PAUSE: Duration = Duration::from_millis(50);
-    let mut said = sides.each_mut().map(Side::take_said);
+    let mut received = sides.each_mut().map(Side::take_received);
     for _ in 0..ATTEMPTS {
-        let [theirs, ours] = &said;
+        let [theirs, ours] = &received;
         if theirs.iter().map(Vec::len).eq(ours.iter().map(Vec::len)) {
             break;
         }
         thread::sleep(PAUSE);
         drain(sides);
-        for (side, said) in sides.iter_mut().zip(&mut said) {
-            let more = side.take_said();
-            said.iter_mut()
+        for (side, received) in sides.iter_mut().zip(&mut received) {
+            let more = side.take_received();
+            received
+                .iter_mut()
                 .zip(more)
-                .for_each(|(said, more)| said.extend(more));
+                .for_each(|(received, more)| received.extend(more));
         }
     }
-    said
+    received
 }
 
 /// ZooKeeper's word for an operation.
@@ -356,12 +357,12 @@ fn name(op: i32) -> String {
     known.to_owned()
 }
 
-fn shown(said: &[Said]) -> String {
-    let each: Vec<String> = said
+fn shown(received: &[Received]) -> String {
+    let each: Vec<String> = received
         .iter()
-        .map(|said| match said {
-            Said::Answer(answer) => format!("[{}]", answer.to_string().trim_end()),
-            Said::Closed => "closed".into(),
+        .map(|received| match received {
+            Received::Answer(answer) => format!("[{}]", answer.to_string().trim_end()),
+            Received::Closed => "closed".into(),
         })
         .collect();
     each.join(" ")

@@ -14,8 +14,8 @@ fn check(cfg: &Path) -> (bool, String) {
     let save = format!("--save={}/saved.toml", folder.path().display());
     // A ZooKeeper that has never had a session has no logs.
     let output = otterkeeper(&["serve", "--check", "--allow-incomplete", &cfg, &save]);
-    let said = [output.stdout, output.stderr].concat();
-    (output.status.success(), String::from_utf8(said).unwrap())
+    let printed = [output.stdout, output.stderr].concat();
+    (output.status.success(), String::from_utf8(printed).unwrap())
 }
 
 #[test]
@@ -24,10 +24,10 @@ fn a_file_that_zookeeper_does_not_run_is_refused() {
     let zookeeper = ZooKeeper::start(2, Lives::Long);
     for member in &zookeeper.members {
         let real = member.data.join("zoo.cfg");
-        let (passes, said) = check(&real);
+        let (passes, output) = check(&real);
         let closing = format!("will close: {} (elections)\n", member.election_port);
-        assert!(passes && said.contains(&closing), "{said}");
-        assert!(said.contains("the running ZooKeeper agrees"), "{said}");
+        assert!(passes && output.contains(&closing), "{output}");
+        assert!(output.contains("the running ZooKeeper agrees"), "{output}");
 
         let text = fs::read_to_string(real).unwrap();
         // With reconfigEnabled, ZooKeeper moves the servers to a file of their own.
@@ -35,9 +35,12 @@ fn a_file_that_zookeeper_does_not_run_is_refused() {
         let lines = Vec::from_iter(text.lines().filter(|it| !has_servers(it)));
         let stock = member.data.join("stock.cfg");
         fs::write(&stock, member.client_lines() + &lines.join("\n")).unwrap();
-        let (passes, said) = check(&stock);
-        assert!(!passes && said.contains("ZooKeeper's mode is"), "{said}");
-        assert!(said.contains("ZooKeeper has servers 1, 2,"), "{said}");
+        let (passes, output) = check(&stock);
+        assert!(
+            !passes && output.contains("ZooKeeper's mode is"),
+            "{output}"
+        );
+        assert!(output.contains("ZooKeeper has servers 1, 2,"), "{output}");
     }
 }
 
@@ -54,17 +57,20 @@ fn the_flags_in_an_argument_file_are_saved_until_it_is_edited() {
     fs::write(&options, flags).unwrap();
     let zookeeper = ZooKeeper::start_with(1, Lives::Long, &[&format!("@{}", options.display())]);
     let cfg = zookeeper.members[0].data.join("zoo.cfg");
-    let (passes, said) = check(&cfg);
-    assert!(passes && said.contains("request-bytes = 4096"), "{said}");
+    let (passes, output) = check(&cfg);
     assert!(
-        said.contains(&format!("will close: {jmx} (JMX)\n")),
-        "{said}"
+        passes && output.contains("request-bytes = 4096"),
+        "{output}"
+    );
+    assert!(
+        output.contains(&format!("will close: {jmx} (JMX)\n")),
+        "{output}"
     );
 
     fs::write(&options, "-Xms32m\n").unwrap();
-    let (passes, said) = check(&cfg);
+    let (passes, output) = check(&cfg);
     assert!(
-        !passes && said.contains("jvm.options has changed"),
-        "{said}"
+        !passes && output.contains("jvm.options has changed"),
+        "{output}"
     );
 }

@@ -23,10 +23,10 @@ fn every_section_is_followed() {
 /// Follows a section under load.
 fn move_over(machines: &mut Machines, section: &str, java: &[String]) -> Outcome {
     let clients = Clients::start(machines, java);
-    let said = machines.follow(section);
+    let output = machines.follow(section);
     machines.wait_for_voters();
     let outcome = clients.finish();
-    println!("{said}* {section}: {outcome}");
+    println!("{output}* {section}: {outcome}");
     outcome.assert_no_write_was_lost();
     outcome
 }

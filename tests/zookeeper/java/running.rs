@@ -135,8 +135,8 @@ fn every_znode_comes_over_and_goes_back() {
         &format!("--admin-token=@{}", credentials.path("token")),
         "--auth=digest:super:test",
     ];
-    let (is_done, said) = credentials.run(&cluster.member(0).http, &export);
-    assert!(is_done, "{said}");
+    let (is_done, output) = credentials.run(&cluster.member(0).http, &export);
+    assert!(is_done, "{output}");
     let again = ZooKeeper::open(&back);
     assert_equal(
         &there,

@@ -169,10 +169,10 @@ fn doctor_says_whether_a_mirror_is_fed() {
         String::from_utf8_lossy(&otterkeeper(&["doctor", "--server", &http]).stdout).into_owned()
     };
     let fed = format!("mirror of ZooKeeper, fed by {http}");
-    wait_until("the mirror is fed", doctor, |said| said.contains(&fed));
+    wait_until("the mirror is fed", doctor, |output| output.contains(&fed));
     (0..3).for_each(|at| zookeeper.kill(at));
-    wait_until("nothing feeds it", doctor, |said| {
-        said.contains("no reachable member is feeding it")
+    wait_until("nothing feeds it", doctor, |output| {
+        output.contains("no reachable member is feeding it")
     });
 }
 

@@ -48,9 +48,9 @@ fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped()),
     );
-    let mut said = BufReader::new(driver.stdout.take().expect("it was asked for"));
+    let mut output = BufReader::new(driver.stdout.take().expect("it was asked for"));
     let mut line = String::new();
-    said.read_line(&mut line).expect("the driver speaks");
+    output.read_line(&mut line).expect("the driver speaks");
     assert_eq!(line.trim(), "running");
     let mut marks = driver.stdin.take().expect("it was asked for");
     let mut first_kill = None;
@@ -71,7 +71,7 @@ fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
     thread::sleep(BEYOND_SESSION_TIMEOUT.saturating_sub(since));
     drop(marks);
     let mut rest = String::new();
-    said.read_to_string(&mut rest).expect("the driver speaks");
+    output.read_to_string(&mut rest).expect("the driver speaks");
     print!("{rest}");
     assert!(
         driver.wait().expect("it ends").success(),

@@ -44,8 +44,8 @@ fn import(folder: &TempDir, flags: &[&str]) -> Result<String, String> {
     if !done.status.success() {
         return Err(String::from_utf8_lossy(&done.stderr).into_owned());
     }
-    let said = String::from_utf8_lossy(&done.stdout);
-    let (_, rest) = said.split_once("as of zxid ").expect("it names the zxid");
+    let output = String::from_utf8_lossy(&done.stdout);
+    let (_, rest) = output.split_once("as of zxid ").expect("it names the zxid");
     Ok(rest.split(',').next().unwrap_or_default().to_owned())
 }
 

@@ -347,9 +347,9 @@ fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
 fn a_cluster_that_is_no_mirror_says_so() {
     let cluster = Cluster::start(1);
     let done = otterkeeper(&["cluster", "take-over", "--server", &cluster.member(0).http]);
-    let said = String::from_utf8_lossy(&done.stderr);
-    assert_eq!(done.status.code(), Some(1), "{said}");
-    assert!(said.contains("is not mirroring ZooKeeper"), "{said}");
+    let output = String::from_utf8_lossy(&done.stderr);
+    assert_eq!(done.status.code(), Some(1), "{output}");
+    assert!(output.contains("is not mirroring ZooKeeper"), "{output}");
 }
 
 #[test]

@@ -187,8 +187,8 @@ fn words_and_commands_list_ephemerals_and_watches() {
             r#""num_paths":2"#.into(),
         ),
     ] {
-        let said = word(&member.zk, name);
-        assert!(said.contains(&text), "{name}: {said}");
+        let output = word(&member.zk, name);
+        assert!(output.contains(&text), "{name}: {output}");
         let (status, body) = http(&member.http, "GET", &format!("/commands/{name}")).unwrap();
         assert!(status == 200 && body.contains(&json), "{name}: {body}");
     }

@@ -58,17 +58,20 @@ fn check(cfg: &Path, flags: &[&str]) -> Command {
 #[track_caller]
 fn passes(mut check: Command, part: &str) -> String {
     let output = check.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && said.contains(part), "{output:?}");
-    said.into_owned()
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        output.status.success() && printed.contains(part),
+        "{output:?}"
+    );
+    printed.into_owned()
 }
 
 #[track_caller]
 fn fails(mut check: Command, part: &str) {
     let output = check.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
+    let printed = String::from_utf8_lossy(&output.stderr);
     let is_refused = output.status.code() == Some(2);
-    assert!(is_refused && said.contains(part), "{output:?}");
+    assert!(is_refused && printed.contains(part), "{output:?}");
 }
 
 /// The first server's process. Like a ZooKeeper with only a secure port, it answers nothing unless
@@ -268,8 +271,8 @@ fn argument_files_are_read_and_must_be_those_of_the_start() {
         command.arg("--save").arg(cfg.with_file_name(name));
         command
     };
-    let said = passes(save("first", &[]), AGREES);
-    assert!(said.contains("enforce-auth = [\"sasl\"]"), "{said}");
+    let output = passes(save("first", &[]), AGREES);
+    assert!(output.contains("enforce-auth = [\"sasl\"]"), "{output}");
 
     for (name, content, doubt) in [
         ("jaas", logins.as_bytes(), "the JAAS file"),
@@ -282,17 +285,17 @@ fn argument_files_are_read_and_must_be_those_of_the_start() {
         // The start time of a process has a resolution of one tick.
         let refusal = || {
             write(&site, name, content);
-            let said = check(&cfg, &[]).output().unwrap().stderr;
-            String::from_utf8(said).unwrap()
+            let output = check(&cfg, &[]).output().unwrap().stderr;
+            String::from_utf8(output).unwrap()
         };
         wait_until("the edit is noticed", refusal, |it| it.contains(doubt));
     }
     fs::remove_file(options).unwrap();
     fails(save("second", &[]), "options cannot be read");
     let accepted = save("second", &["--accept-unverified"]);
-    let said = passes(accepted, "not verified: the argument file options");
-    assert!(said.contains("request-bytes = 4096"), "{said}");
-    assert!(!said.contains(AGREES), "{said}");
+    let output = passes(accepted, "not verified: the argument file options");
+    assert!(output.contains("request-bytes = 4096"), "{output}");
+    assert!(!output.contains(AGREES), "{output}");
 }
 
 #[test]
@@ -326,10 +329,10 @@ fn every_fixed_port_that_closes_is_announced() {
         let port = listener.local_addr().unwrap().port();
         let flag = flag.replace("PORT", &port.to_string());
         let _java = standalone(&site, &[&flag]).listening(listener).start();
-        let said = passes(check(&site.cfg(1), &[]), AGREES);
+        let output = passes(check(&site.cfg(1), &[]), AGREES);
         let line = format!("# will differ: these ports will close: {port}{purpose}\n");
         let is_fixed = !purpose.is_empty() || port < lowest;
-        assert_eq!(said.contains(&line), is_fixed, "{said}");
+        assert_eq!(output.contains(&line), is_fixed, "{output}");
     }
 }
 
@@ -342,14 +345,14 @@ fn the_verdict_is_whole_and_its_names_stay_text() {
                      jute.maxbuffer=4096\nskipACL=yes";
     let cfg = variant(&site, "long", "#", differing);
     let ignore = "--zoo-cfg-ignore=skipACL";
-    let said = passes(check(&cfg, &[ignore]), "jute.maxbuffer takes effect");
-    let comments = said.lines().filter(|it| it.starts_with('#')).count();
-    assert!(comments > 15 && !said.contains("skipACL"), "{said}");
+    let output = passes(check(&cfg, &[ignore]), "jute.maxbuffer takes effect");
+    let comments = output.lines().filter(|it| it.starts_with('#')).count();
+    assert!(comments > 15 && !output.contains("skipACL"), "{output}");
     passes(check(&cfg, &[ignore, "--verbose"]), "skipACL is ignored");
 
     site.restrict_config(1, 3, "ann\x1b[2J\nid = 7:x");
-    let said = passes(check(&site.cfg(1), &[]), r"digest:ann\u{1b}[2J\nid = 7");
-    let settings: toml::Table = said.parse().unwrap();
+    let output = passes(check(&site.cfg(1), &[]), r"digest:ann\u{1b}[2J\nid = 7");
+    let settings: toml::Table = output.parse().unwrap();
     assert_eq!(settings["id"].as_integer(), Some(1));
 }
 
@@ -359,8 +362,8 @@ fn only_the_way_back_from_3_4_needs_a_newer_zookeeper() {
     for (version, is_old) in [("3.4.14-4c25d", true), ("3.5.10", false)] {
         let answer = srvr("standalone").replace("3.9.5", version);
         let _zookeeper = Port::answering(site.clients(1), answer);
-        let said = passes(check(&site.cfg(1), &[]), "will import");
-        assert_eq!(said.contains("way back needs ZooKeeper 3.5"), is_old);
+        let output = passes(check(&site.cfg(1), &[]), "will import");
+        assert_eq!(output.contains("way back needs ZooKeeper 3.5"), is_old);
     }
 }
 
@@ -375,12 +378,15 @@ fn saved_settings_parse_and_name_a_fixed_http_port() {
     fails(check(&cfg, &flags), "--zookeeper-zxid cannot be saved");
     assert!(!file.exists());
 
-    let said = passes(check(&cfg, &[&save, "--id=01"]), "saved:");
+    let output = passes(check(&cfg, &[&save, "--id=01"]), "saved:");
     let saved: toml::Table = fs::read_to_string(&file).unwrap().parse().unwrap();
     assert_eq!(saved["id"].as_integer(), Some(1));
     let listen = saved["listen"].as_str().unwrap();
     assert!(listen.starts_with("127.0.0.1:") && !listen.ends_with(":0"));
-    assert!(said.contains(&format!("{listen} for members")), "{said}");
+    assert!(
+        output.contains(&format!("{listen} for members")),
+        "{output}"
+    );
 }
 
 #[test]

@@ -72,15 +72,16 @@ impl Site {
             .arg(self.path(id, SETTINGS))
             .output()
             .expect("it starts");
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        (output.status.success(), said)
+        let printed =
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.success(), printed)
     }
 
     #[track_caller]
     fn saves(&self, id: usize, flags: &[&str]) -> String {
-        let (passes, said) = self.save(id, flags);
-        assert!(passes, "{said}");
-        said
+        let (passes, output) = self.save(id, flags);
+        assert!(passes, "{output}");
+        output
     }
 
     fn start_service(&self, id: usize) -> Process {
@@ -104,12 +105,12 @@ fn after_the_import_the_service_needs_nothing_of_zookeepers() {
         &format!("--member-secret=@{}", secret.display()),
         "--admin-token=beaver",
     ];
-    let said = site.saves(1, &flags);
+    let output = site.saves(1, &flags);
     for name in ["tls-cert", "member-secret"] {
         let copy = site.path(1, SETTINGS).with_added_extension(name);
         assert!(
-            said.contains(&format!("renew {}", copy.display())),
-            "{said}"
+            output.contains(&format!("renew {}", copy.display())),
+            "{output}"
         );
     }
     for file in site.own_files() {
@@ -182,8 +183,8 @@ fn only_the_sample_is_replaced_and_only_without_data() {
     let sample = shipped("otterkeeper.toml");
     let refused = |flags: &[&str], why: &str| {
         let before = fs::read(site.path(1, SETTINGS)).unwrap();
-        let (passes, said) = site.save(1, flags);
-        assert!(!passes && said.contains(why), "{said}");
+        let (passes, output) = site.save(1, flags);
+        assert!(!passes && output.contains(why), "{output}");
         assert_eq!(fs::read(site.path(1, SETTINGS)).unwrap(), before);
         assert!(!site.path(1, STATE).join("import-once").exists());
     };
@@ -211,8 +212,8 @@ fn only_the_sample_is_replaced_and_only_without_data() {
 fn a_path_that_no_service_starts_from_is_an_ordinary_one() {
     let site = Site::packaged();
     write(&site.path(1, UNIT), &shipped("otterkeeper.service"));
-    let (passes, said) = site.save(1, &[]);
-    assert!(!passes && said.contains("already exists"), "{said}");
+    let (passes, output) = site.save(1, &[]);
+    assert!(!passes && output.contains("already exists"), "{output}");
     fs::remove_file(site.path(1, SETTINGS)).unwrap();
     site.saves(1, &[]);
     let _server = site.start_service(1);
@@ -238,9 +239,15 @@ fn a_member_in_the_folder_of_zookeepers_package_is_warned_and_can_move() {
     assert!(is_warned());
     drop(server);
 
-    let said = site.saves(1, &[&data]);
-    assert!(said.contains(&format!("move {}", old.display())), "{said}");
-    assert!(said.contains("flags and variables are unknown"), "{said}");
+    let output = site.saves(1, &[&data]);
+    assert!(
+        output.contains(&format!("move {}", old.display())),
+        "{output}"
+    );
+    assert!(
+        output.contains("flags and variables are unknown"),
+        "{output}"
+    );
     // ZooKeeper's files lack `/b`.
     refuses(site.start_service(1), SPENT);
     fs::rename(old, site.path(1, DATA)).unwrap();
@@ -264,9 +271,9 @@ fn the_check_reports_a_move_to_another_file_system() {
     std::os::unix::fs::symlink(other.path(), site.path(1, "logs")).unwrap();
     site.log(1, zxid(0, 1), &["/a"]);
     install_package(&site.path(1, ""));
-    let said = site.saves(1, &[]);
+    let output = site.saves(1, &[]);
     assert!(
-        said.contains("the data moves from the file system"),
-        "{said}"
+        output.contains("the data moves from the file system"),
+        "{output}"
     );
 }

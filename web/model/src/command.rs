@@ -46,7 +46,7 @@ pub struct Line {
 pub enum Body {
     Typed(String),
     /// The output of zkCli, which is the same in every language.
-    Said(String),
+    Text(String),
     Failed(Error, Option<String>),
     Watch(String),
     /// A command that was refused, and why.
@@ -354,18 +354,18 @@ pub fn show(data: Option<&[u8]>) -> String {
 
 fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
     let path = request.and_then(path_of);
-    let said = |text: String| vec![Body::Said(text)];
+    let reply_line = |text: String| vec![Body::Text(text)];
     match &reply.result {
         Err(error) => vec![Body::Failed(*error, path)],
         Ok(response) => match response {
-            Response::Created { path, .. } => said(format!("Created {path}")),
-            Response::Deleted => said(format!("Deleted {}", path.unwrap_or_default())),
-            Response::Data { data, .. } => said(show(data.as_deref())),
+            Response::Created { path, .. } => reply_line(format!("Created {path}")),
+            Response::Deleted => reply_line(format!("Deleted {}", path.unwrap_or_default())),
+            Response::Data { data, .. } => reply_line(show(data.as_deref())),
             Response::Children { names, .. } | Response::Paths(names) => {
-                said(format!("[{}]", names.join(", ")))
+                reply_line(format!("[{}]", names.join(", ")))
             }
             Response::Stat(stat) => match request {
-                Some(Request::Read(_) | Request::Latest(_)) => said(
+                Some(Request::Read(_) | Request::Latest(_)) => reply_line(
                     stat_lines(stat)
                         .into_iter()
                         .map(|(name, value)| format!("{name} = {value}\n"))
@@ -373,27 +373,27 @@ fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
                         .trim_end()
                         .to_owned(),
                 ),
-                _ => said(format!("dataVersion = {}", stat.version)),
+                _ => reply_line(format!("dataVersion = {}", stat.version)),
             },
-            Response::Acl { acl, .. } => said(acl::text(acl)),
-            Response::Identities(ids) => said(
+            Response::Acl { acl, .. } => reply_line(acl::text(acl)),
+            Response::Identities(ids) => reply_line(
                 ids.iter()
                     .map(|id| format!("{}: {}", id.scheme, id.id))
                     .collect::<Vec<_>>()
                     .join("\n"),
             ),
-            Response::Synced { .. } => said("Sync is OK".to_owned()),
-            Response::Multi(results) => said(format!("{} results", results.len())),
-            Response::Count(count) => said(count.to_string()),
+            Response::Synced { .. } => reply_line("Sync is OK".to_owned()),
+            Response::Multi(results) => reply_line(format!("{} results", results.len())),
+            Response::Count(count) => reply_line(count.to_string()),
             Response::Page { znodes, .. } => {
                 let names: Vec<_> = znodes.iter().map(|child| &*child.name).collect();
-                said(format!("[{}]", names.join(", ")))
+                reply_line(format!("[{}]", names.join(", ")))
             }
             Response::Watching { .. }
             | Response::WatchesSet { .. }
             | Response::WatchesFound
-            | Response::WatchesRemoved => said("OK".to_owned()),
-            Response::Explained(explained) => said(format!("{explained:?}")),
+            | Response::WatchesRemoved => reply_line("OK".to_owned()),
+            Response::Explained(explained) => reply_line(format!("{explained:?}")),
             Response::Connected { .. }
             | Response::Expired
             | Response::Authenticated

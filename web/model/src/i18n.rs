@@ -185,13 +185,13 @@ mod tests {
                     }
                     let pattern = bundle.get_message(key).unwrap().value().unwrap();
                     let mut errors = Vec::new();
-                    let said = bundle.format_pattern(pattern, Some(&arguments), &mut errors);
+                    let phrase = bundle.format_pattern(pattern, Some(&arguments), &mut errors);
                     assert!(errors.is_empty(), "{key}: {errors:?}");
-                    let said = match lang {
-                        Lang::En => said.into_owned(),
-                        Lang::Ko => particle::fit(&said),
+                    let phrase = match lang {
+                        Lang::En => phrase.into_owned(),
+                        Lang::Ko => particle::fit(&phrase),
                     };
-                    assert_eq!(words.with(key, &ours), said, "{key}");
+                    assert_eq!(words.with(key, &ours), phrase, "{key}");
                 }
             }
         }

@@ -336,10 +336,10 @@ mod tests {
     use otterkeeper_sim::base::id::Index;
 
     #[test]
-    fn a_change_of_members_is_said() {
+    fn a_membership_change_is_described() {
         for lang in [Lang::En, Lang::Ko] {
             let words = Words::new(lang);
-            let said = |joint| {
+            let text = |joint| {
                 let index = Index(77);
                 noted(
                     &words,
@@ -347,9 +347,9 @@ mod tests {
                     &Note::Raft(RaftNote::Configured { index, joint }),
                 )
             };
-            assert!(said(false).contains("77"), "{}", said(false));
-            assert!(said(true).contains("77"), "{}", said(true));
-            assert_ne!(said(false), said(true));
+            assert!(text(false).contains("77"), "{}", text(false));
+            assert!(text(true).contains("77"), "{}", text(true));
+            assert_ne!(text(false), text(true));
         }
     }
 }

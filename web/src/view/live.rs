@@ -53,7 +53,7 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
                 { side_tabs(props, &model, live) }
                 <div class="slot"><section class="panel right" role="tabpanel" aria-label={words.get(live.side.key())}>{ side }</section></div>
             </main>
-            <p class="sr" aria-live="polite">{ live.cluster.changes().first().map(|change| said(&model, change)).unwrap_or_default() }</p>
+            <p class="sr" aria-live="polite">{ live.cluster.changes().first().map(|change| describe(&model, change)).unwrap_or_default() }</p>
         </>
     }
 }
@@ -102,7 +102,7 @@ fn story(model: &Model, live: &Live) -> Html {
         let big = (change.role == Role::Leader).then_some("big");
         html! {
             <li key={format!("{}-{}", change.member, change.at_ms)} class={classes!(term_class(change.term.0), big)}>
-                <button><span class="who" aria-hidden="true">{ change.member.0 }</span><span class="said">{ said(model, change) }<time>{ clock(change.at_ms) }</time></span></button>
+                <button><span class="who" aria-hidden="true">{ change.member.0 }</span><span class="said">{ describe(model, change) }<time>{ clock(change.at_ms) }</time></span></button>
             </li>
         }
     });
@@ -114,7 +114,7 @@ fn story(model: &Model, live: &Live) -> Html {
 }
 
 /// A change in the words of the playground's story.
-fn said(model: &Model, change: &Change) -> String {
+fn describe(model: &Model, change: &Change) -> String {
     let Some(note) = change.note.clone() else {
         return String::new();
     };

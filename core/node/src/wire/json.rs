@@ -183,11 +183,11 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             // The server finds the replica ids out.
             met: _,
         }) => {
-            let said = |text: &String| (!text.is_empty()).then(|| text.clone());
+            let non_empty = |text: &String| (!text.is_empty()).then(|| text.clone());
             Fields {
-                joining: said(joining),
-                leaving: said(leaving),
-                members: said(members),
+                joining: non_empty(joining),
+                leaving: non_empty(leaving),
+                members: non_empty(members),
                 members_version: version.map(|version| Decimal(version.0)),
                 ..fields_of(Verb::Reconfig)
             }
@@ -289,16 +289,16 @@ pub fn encode_bye(reason: CloseReason) -> String {
 /// # Errors
 /// If the text is not a valid frame from a server.
 pub fn decode_server(text: &str) -> Result<ServerFrame, JsonError> {
-    let said: ServerText = serde_json::from_str(text).map_err(|error| JsonError {
+    let frame: ServerText = serde_json::from_str(text).map_err(|error| JsonError {
         id: id_of(text),
         message: error.to_string(),
     })?;
-    let zxid = said.zxid.map_or(Index(0), Index::from);
+    let zxid = frame.zxid.map_or(Index(0), Index::from);
     let strange = || JsonError {
-        id: said.id,
+        id: frame.id,
         message: "this is not a server frame".into(),
     };
-    match said {
+    match frame {
         ServerText {
             event: Some(EventName(kind)),
             path: Some(path),

@@ -300,7 +300,7 @@ pub struct GroupWatcher {
     path: String,
     known: LiteMap<String, GroupMember>,
     /// The members in the last event.
-    said: Option<Vec<GroupMember>>,
+    reported: Option<Vec<GroupMember>>,
     is_stale: bool,
     state: Calling,
 }
@@ -312,7 +312,7 @@ impl GroupWatcher {
         Self {
             path: path.into(),
             known: LiteMap::new(),
-            said: None,
+            reported: None,
             is_stale: false,
             state: Calling::Idle,
         }
@@ -320,7 +320,7 @@ impl GroupWatcher {
 
     /// Returns the members as of the last event.
     pub fn present(&self) -> impl Iterator<Item = &GroupMember> {
-        self.said.iter().flatten()
+        self.reported.iter().flatten()
     }
 
     /// Starts watching. Emits [`GroupEvent::Present`].
@@ -357,8 +357,8 @@ impl GroupWatcher {
     fn say(&mut self, out: &mut Out<GroupEvent>) {
         self.state = Calling::Waiting;
         let present: Vec<GroupMember> = self.known.values().cloned().collect();
-        if self.said.as_ref() != Some(&present) {
-            self.said = Some(present.clone());
+        if self.reported.as_ref() != Some(&present) {
+            self.reported = Some(present.clone());
             out.tell(GroupEvent::Present(present));
         }
         if self.is_stale {

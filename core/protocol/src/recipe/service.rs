@@ -64,7 +64,7 @@ pub struct Directory {
     path: String,
     known: LiteMap<String, GroupMember>,
     /// Whether the program has got `All`.
-    has_said: bool,
+    has_reported: bool,
     /// New and changed members whose data must be read.
     unread: BTreeSet<String>,
     /// Whether events may have been missed, so that the whole list must be read.
@@ -79,7 +79,7 @@ impl Directory {
         Self {
             path: path.into(),
             known: LiteMap::new(),
-            has_said: false,
+            has_reported: false,
             unread: BTreeSet::new(),
             is_stale: false,
             state: State::Idle,
@@ -139,7 +139,7 @@ impl Directory {
     }
 
     fn listed(&mut self, found: LiteMap<String, GroupMember>, out: &mut Out<DirectoryEvent>) {
-        if !mem::replace(&mut self.has_said, true) {
+        if !mem::replace(&mut self.has_reported, true) {
             out.tell(DirectoryEvent::All(found.values().cloned().collect()));
             self.known = found;
         } else {

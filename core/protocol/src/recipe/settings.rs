@@ -150,7 +150,7 @@ enum Reading {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reader {
     look: Look,
-    said: Option<Settings>,
+    reported: Option<Settings>,
     is_stale: bool,
     last_change: Index,
     state: Reading,
@@ -162,7 +162,7 @@ impl Reader {
     pub fn new(path: &str) -> Self {
         Self {
             look: Look::new(path),
-            said: None,
+            reported: None,
             is_stale: false,
             last_change: Index(0),
             state: Reading::Idle,
@@ -172,7 +172,7 @@ impl Reader {
     /// Returns the settings as of the last event.
     #[must_use]
     pub const fn settings(&self) -> Option<&Settings> {
-        self.said.as_ref()
+        self.reported.as_ref()
     }
 
     /// Starts reading and watching. Emits [`SettingsEvent::Now`].
@@ -208,8 +208,8 @@ impl Reader {
     fn say(&mut self, settings: Settings, out: &mut Out<SettingsEvent>) {
         self.state = Reading::Waiting;
         // Servers that are behind refuse the client, so older settings come only from a restore.
-        if self.said.as_ref() != Some(&settings) {
-            self.said = Some(settings.clone());
+        if self.reported.as_ref() != Some(&settings) {
+            self.reported = Some(settings.clone());
             out.tell(SettingsEvent::Now(settings));
         }
         if self.is_stale {

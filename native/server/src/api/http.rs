@@ -203,10 +203,10 @@ async fn member(
             .into_response();
     }
     let says = |name, value: &str| {
-        let said = headers
+        let found = headers
             .get(name)
-            .and_then(|said: &header::HeaderValue| said.to_str().ok());
-        said.is_some_and(|said| said.eq_ignore_ascii_case(value))
+            .and_then(|found: &header::HeaderValue| found.to_str().ok());
+        found.is_some_and(|found| found.eq_ignore_ascii_case(value))
     };
     let key = headers.get(header::SEC_WEBSOCKET_KEY).cloned();
     let Some(key) = key.filter(|_| says(header::UPGRADE, "websocket")) else {

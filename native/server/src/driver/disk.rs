@@ -341,8 +341,8 @@ mod tests {
             (libc::EDQUOT, "free up space"),
             (libc::EIO, "check the disk"),
         ] {
-            let said = sentence("log", &io::Error::from_raw_os_error(code));
-            assert!(said.contains(remedy), "{said}");
+            let output = sentence("log", &io::Error::from_raw_os_error(code));
+            assert!(output.contains(remedy), "{output}");
         }
     }
 }

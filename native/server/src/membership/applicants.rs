@@ -21,9 +21,11 @@ pub(crate) fn applicants(peers: &Peers) -> Vec<Applicant> {
 /// HOST:PORT at which `otterkeeper cluster` reaches this member.
 pub(super) fn own_admin_address(peers: &Peers) -> String {
     let (own, members) = (peers.own_id(), peers.members());
-    let said = peers.contact(own).unwrap_or_default().said;
+    let advertised = peers.contact(own).unwrap_or_default().advertised;
     let configured = members.member(own).map(|it| &it.address);
-    let mut known = [&said.admin, &said.address].into_iter().chain(configured);
+    let mut known = [&advertised.admin, &advertised.address]
+        .into_iter()
+        .chain(configured);
     let address = known.find(|it| !it.is_empty());
     address.map_or("HOST:PORT", String::as_str).to_owned()
 }

@@ -61,7 +61,7 @@ async fn moved(peers: &Peers, member: &Member) -> Option<Member> {
     }
     let Contact {
         replica,
-        said,
+        advertised,
         dialled,
         listed,
         ..
@@ -71,22 +71,23 @@ async fn moved(peers: &Peers, member: &Member) -> Option<Member> {
     }
     let is_replaced = peers
         .life()
-        .look(|life, _| life.replacement(member.id, &member.address) == Some(&said.address));
-    let mut known = vec![said.address, dialled, listed];
+        .look(|life, _| life.replacement(member.id, &member.address) == Some(&advertised.address));
+    let mut known = vec![advertised.address, dialled, listed];
     known.retain(|address| !address.is_empty() && *address != member.address);
     let mut address = String::new();
     // A cluster that was restored from a backup has no addresses yet.
     let is_unknown = member.address.is_empty();
-    if !known.is_empty() && (is_unknown || said.confirmed != member.address) {
+    if !known.is_empty() && (is_unknown || advertised.confirmed != member.address) {
         if !is_unknown && !is_replaced && answers(peers, member, &member.address).await {
             peers.confirm_address(member.id, &member.address);
         } else {
             address = first_answer(peers, member, known).await;
         }
     }
-    let is_first = member.clients.is_empty() && is_named(&said.clients);
-    let clients = if is_first || said.has_new_clients && said.clients != member.clients {
-        said.clients
+    let is_first = member.clients.is_empty() && is_named(&advertised.clients);
+    let clients = if is_first || advertised.has_new_clients && advertised.clients != member.clients
+    {
+        advertised.clients
     } else {
         String::new()
     };

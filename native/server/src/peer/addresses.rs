@@ -12,7 +12,7 @@ use crate::storage::identity::Identity;
 
 /// What a member says of its own addresses, by its settings.
 #[derive(Clone, Default)]
-pub(crate) struct Said {
+pub(crate) struct Advertised {
     /// HOST:PORT for the other members; empty if it is unknown.
     pub(crate) address: String,
     /// HOST:PORT for ZooKeeper's clients; empty if that port is off.
@@ -39,7 +39,7 @@ pub(crate) fn own_address(id: NodeId, listed: &Addresses) -> String {
         .unwrap_or_default()
 }
 
-impl Said {
+impl Advertised {
     /// What this member says.
     pub(super) fn new(settings: &Settings, identity: &Identity) -> Self {
         let clients = settings.clients.clone();
@@ -92,7 +92,7 @@ impl Peer {
 
     /// Whether the present connections lead to this address.
     pub(super) fn is_at(&self, address: &str) -> bool {
-        *self.dialled.borrow() == address || self.said.borrow().address == address
+        *self.dialled.borrow() == address || self.advertised.borrow().address == address
     }
 }
 
@@ -108,10 +108,10 @@ impl Peers {
             let Some(peer) = self.peer(member.id) else {
                 continue;
             };
-            let mut said = peer.said.borrow_mut();
+            let mut advertised = peer.advertised.borrow_mut();
             // From here on an operator may choose another one. The handshake may have come after `before`.
             let mut both = before.member(member.id).into_iter().chain([member]);
-            said.has_new_clients &= both.all(|it| it.clients != said.clients);
+            advertised.has_new_clients &= both.all(|it| it.clients != advertised.clients);
             let had = before.member(member.id).map(|member| &member.address);
             // The configuration that a member starts with has no addresses.
             let both_known = !member.address.is_empty() && !peer.listed.is_empty();
@@ -129,11 +129,11 @@ impl Peers {
 
     /// Remembers that the configuration has taken over this member's address for clients.
     fn settle_clients(&self, configured: &str) {
-        let mut said = self.0.said.borrow_mut();
+        let mut advertised = self.0.advertised.borrow_mut();
         // An operator may have configured another address before this member remembered its own.
-        if configured != said.clients && said.has_new_clients {
+        if configured != advertised.clients && advertised.has_new_clients {
             return;
         }
-        said.has_new_clients &= !self.life().remember_clients(&said.clients);
+        advertised.has_new_clients &= !self.life().remember_clients(&advertised.clients);
     }
 }

@@ -25,7 +25,7 @@ impl Peers {
         Hello {
             version: VERSION,
             lane,
-            has_new_clients: self.0.said.borrow().has_new_clients,
+            has_new_clients: self.0.advertised.borrow().has_new_clients,
             answers: true,
             budget: self.0.budget.get(),
             proof,
@@ -57,7 +57,7 @@ impl Peers {
     /// be the same member.
     pub fn listens_at(&self, address: SocketAddr) {
         let address = if address.ip().is_unspecified() {
-            self.0.said.borrow().address.clone()
+            self.0.advertised.borrow().address.clone()
         } else {
             address.to_string()
         };

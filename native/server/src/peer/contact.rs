@@ -6,7 +6,7 @@ use otterkeeper_node::base::id::{NodeId, ReplicaId};
 use otterkeeper_node::lifecycle::{Process, Uid};
 
 use super::Peers;
-use super::addresses::Said;
+use super::addresses::Advertised;
 
 /// A server as of its last handshake.
 #[derive(Default)]
@@ -14,7 +14,7 @@ pub(crate) struct Contact {
     /// Its replica ID, if the control connection is up.
     pub(crate) replica: Option<ReplicaId>,
     pub(crate) process: Option<Process>,
-    pub(crate) said: Said,
+    pub(crate) advertised: Advertised,
     /// Where this member last reached it; empty if only the peer has dialled.
     pub(crate) dialled: String,
     /// Its address in this member's settings; empty if it is not listed there.
@@ -27,7 +27,7 @@ impl Peers {
         if id == self.own_id() {
             return Some(Contact {
                 process: self.0.process.borrow().clone(),
-                said: self.0.said.borrow().clone(),
+                advertised: self.0.advertised.borrow().clone(),
                 ..Contact::default()
             });
         }
@@ -36,7 +36,7 @@ impl Peers {
         Some(Contact {
             replica: replica.map(Uid::number),
             process: peer.process.borrow().clone(),
-            said: peer.said.borrow().clone(),
+            advertised: peer.advertised.borrow().clone(),
             dialled: peer.dialled.borrow().clone(),
             listed: peer.listed.clone(),
         })
@@ -45,8 +45,10 @@ impl Peers {
     /// Notes that a member answers at `address`. That holds until its next handshake.
     pub(crate) fn confirm_address(&self, id: NodeId, address: &str) {
         let peer = self.peer(id);
-        let said = peer.as_ref().map_or(&self.0.said, |peer| &peer.said);
-        address.clone_into(&mut said.borrow_mut().confirmed);
+        let advertised = peer
+            .as_ref()
+            .map_or(&self.0.advertised, |peer| &peer.advertised);
+        address.clone_into(&mut advertised.borrow_mut().confirmed);
     }
 
     /// The time that pings to a connected peer usually take.

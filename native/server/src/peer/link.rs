@@ -21,7 +21,7 @@ use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::addresses::Said;
+use super::addresses::Advertised;
 use super::wire::compression::decompress;
 use super::wire::credentials::{Channel, End, NONCE};
 use super::wire::frames::{READ_BYTES, Reader, Socket};
@@ -358,7 +358,7 @@ impl Peers {
         let link = lane.replace();
         lane.up.set(true);
         *peer.replica.borrow_mut() = Some(hello.replica);
-        peer.said.replace(Said::of(hello));
+        peer.advertised.replace(Advertised::of(hello));
         peer.budget.set(hello.budget);
         peer.process.replace(hello.process.clone());
         peer.questions.are_answered.set(hello.answers);

@@ -215,8 +215,8 @@ mod tests {
                 panic!("{line} is understood")
             };
             let help = |words: &str| format!("see `otterkeeper {words}--help`");
-            let said = in_a_line(&error, &Cli::command(), help);
-            assert!(said.ends_with(way_out), "{line}: {said}");
+            let output = in_a_line(&error, &Cli::command(), help);
+            assert!(output.ends_with(way_out), "{line}: {output}");
         }
     }
 }

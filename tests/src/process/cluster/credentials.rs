@@ -131,9 +131,9 @@ impl Credentials {
             all.push(&token);
         }
         let output = otterkeeper(&all);
-        let said = [output.stdout, output.stderr].concat();
-        let said = String::from_utf8(said).expect("it is text");
-        (output.status.success(), said)
+        let printed = [output.stdout, output.stderr].concat();
+        let printed = String::from_utf8(printed).expect("it is text");
+        (output.status.success(), printed)
     }
 
     /// Waits until a member serves over TLS.

@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use super::action::Action;
-use super::side::{SLOTS, Said};
+use super::side::{Received, SLOTS};
 use crate::zookeeper::answer::{Answer, Part, Value, op};
 
 /// What both servers said on one connection in one step.
 pub(super) struct Pair<'a> {
     pub(super) action: &'a Action,
     pub(super) slot: usize,
-    pub(super) zookeeper: &'a [Said],
-    pub(super) ours: &'a [Said],
+    pub(super) zookeeper: &'a [Received],
+    pub(super) ours: &'a [Received],
 }
 
 /// The result of a comparison.
@@ -152,8 +152,8 @@ impl Pairing {
         }
         for (theirs, ours) in theirs.iter().zip(&ours) {
             let verdict = match (theirs, ours) {
-                (Said::Closed, Said::Closed) => Verdict::Same,
-                (Said::Answer(theirs), Said::Answer(ours)) => self.answers(theirs, ours),
+                (Received::Closed, Received::Closed) => Verdict::Same,
+                (Received::Answer(theirs), Received::Answer(ours)) => self.answers(theirs, ours),
                 _ => Verdict::Different("one closes, the other speaks".into()),
             };
             match verdict {
@@ -176,16 +176,16 @@ impl Pairing {
     fn old_connection(&mut self, pair: &Pair<'_>) -> Option<Verdict> {
         let moved = &mut self.moved[pair.slot];
         match (pair.zookeeper, pair.ours) {
-            ([], [Said::Closed]) => {
+            ([], [Received::Closed]) => {
                 let (taker, hello) = pair.action.takes_over()?;
                 *moved = taker != pair.slot && !hello.wrong_password;
                 moved.then_some(Verdict::Meant(MOVED))
             }
-            ([Said::Closed], []) if *moved => {
+            ([Received::Closed], []) if *moved => {
                 *moved = false;
                 Some(Verdict::Meant(MOVED))
             }
-            ([Said::Closed], []) => {
+            ([Received::Closed], []) => {
                 let (taker, hello) = pair.action.takes_over()?;
                 let is_thief = taker != pair.slot && hello.wrong_password;
                 is_thief.then_some(Verdict::Meant(THIEF))
@@ -279,9 +279,9 @@ impl Pairing {
 
 /// Sorts the events of one transaction by path, as far as they concern different znodes. Returns whether the
 /// order changed.
-fn sort_events(said: &mut [Said]) -> bool {
-    let path = |said: &Said| match said {
-        Said::Answer(answer) if answer.is_event() => {
+fn sort_events(received: &mut [Received]) -> bool {
+    let path = |received: &Received| match received {
+        Received::Answer(answer) if answer.is_event() => {
             answer.parts.get(5).map(|part| match &part.value {
                 Value::Bytes(Some(path)) => path.clone(),
                 _ => Vec::new(),
@@ -290,7 +290,7 @@ fn sort_events(said: &mut [Said]) -> bool {
         _ => None,
     };
     let mut moved = false;
-    for run in said.chunk_by_mut(|one, next| path(one).is_some() && path(next).is_some()) {
+    for run in received.chunk_by_mut(|one, next| path(one).is_some() && path(next).is_some()) {
         moved |= !run.is_sorted_by_key(path);
         run.sort_by_key(path);
     }

@@ -26,13 +26,13 @@ fn addresses(cluster: &Cluster) -> String {
         .args([&cluster.member(0).zk, "config", "-c"])
         .output()
         .expect("java starts");
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
-    assert!(!said.contains("ConfigException"), "{said}");
+    let received = [output.stdout, output.stderr].concat();
+    let received = String::from_utf8_lossy(&received);
+    assert!(!received.contains("ConfigException"), "{received}");
     let is_version = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_hexdigit());
-    let found = said.lines().find_map(|line| {
+    let found = received.lines().find_map(|line| {
         let (version, addresses) = line.split_once(' ')?;
         is_version(version).then(|| addresses.trim_matches(',').to_owned())
     });
-    found.unwrap_or_else(|| panic!("no version: {said}"))
+    found.unwrap_or_else(|| panic!("no version: {received}"))
 }

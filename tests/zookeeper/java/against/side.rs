@@ -18,7 +18,7 @@ const REMEMBERED: usize = 64;
 
 /// One reply, event or close of a connection.
 #[derive(Clone)]
-pub(super) enum Said {
+pub(super) enum Received {
     Answer(Answer),
     Closed,
 }
@@ -39,7 +39,7 @@ struct Slot {
     wire: Option<Wire>,
     session: Option<Session>,
     talk: Talk,
-    said: Vec<Said>,
+    received: Vec<Received>,
 }
 
 /// The state of a DIGEST-MD5 exchange.
@@ -145,8 +145,8 @@ impl Side {
         let error = || {
             self.write(by, &exists.clone().bool(false).framed());
             self.read_until(by, op::EXISTS, |answer| answer.xid == BARRIER);
-            match self.slots[by].said.last() {
-                Some(Said::Answer(answer)) => Some(answer.error),
+            match self.slots[by].received.last() {
+                Some(Received::Answer(answer)) => Some(answer.error),
                 _ => None,
             }
         };
@@ -173,11 +173,13 @@ impl Side {
     }
 
     /// The replies and events of each connection since the last call. Replies to barriers are left out.
-    pub(super) fn take_said(&mut self) -> [Vec<Said>; SLOTS] {
+    pub(super) fn take_received(&mut self) -> [Vec<Received>; SLOTS] {
         core::array::from_fn(|slot| {
-            let mut said = core::mem::take(&mut self.slots[slot].said);
-            said.retain(|said| !matches!(said, Said::Answer(answer) if answer.xid == BARRIER));
-            said
+            let mut received = core::mem::take(&mut self.slots[slot].received);
+            received.retain(
+                |received| !matches!(received, Received::Answer(answer) if answer.xid == BARRIER),
+            );
+            received
         })
     }
 
@@ -244,9 +246,10 @@ impl Side {
         let frame = own.wire.as_mut().and_then(Wire::frame);
         let Some(frame) = frame else {
             own.wire = None;
-            return own.said.push(Said::Closed);
+            return own.received.push(Received::Closed);
         };
-        own.said.push(Said::Answer(Answer::read(op::HELLO, &frame)));
+        own.received
+            .push(Received::Answer(Answer::read(op::HELLO, &frame)));
         let id = frame.get(8..16).and_then(|id| id.try_into().ok());
         let id = i64::from_be_bytes(id.expect("a session id"));
         let password = frame.get(20..36).and_then(|bytes| bytes.try_into().ok());
@@ -257,7 +260,7 @@ impl Side {
             let more = own.wire.as_mut().and_then(Wire::frame);
             assert!(more.is_none(), "more data arrived after the session ended");
             own.wire = None;
-            own.said.push(Said::Closed);
+            own.received.push(Received::Closed);
         } else {
             own.session = Some(Session { id, password });
         }
@@ -272,7 +275,7 @@ impl Side {
         loop {
             let Some(frame) = wire.frame() else {
                 own.wire = None;
-                return own.said.push(Said::Closed);
+                return own.received.push(Received::Closed);
             };
             let is_event = frame.starts_with(&EVENT.to_be_bytes());
             let answer = Answer::read(op, &frame);
@@ -286,7 +289,7 @@ impl Side {
                 self.zxids.truncate(REMEMBERED);
             }
             let last_words = enough && answer.ends_connection();
-            own.said.push(Said::Answer(answer));
+            own.received.push(Received::Answer(answer));
             // The close comes after them, sooner or later.
             if enough && !last_words {
                 return;

@@ -160,13 +160,13 @@ impl Machines {
     /// Types all blocks of a section, and returns what they print.
     pub(super) fn follow(&mut self, section: &str) -> String {
         let blocks = runbook().filter(|block| block.section == section);
-        let mut said = String::new();
+        let mut output = String::new();
         for block in blocks {
             for (machine, line) in self.operator.steps(&block.text) {
-                said += &self.type_line(machine, &line);
+                output += &self.type_line(machine, &line);
             }
         }
-        said
+        output
     }
 
     /// The last step after a mirror, without the page's `chown`: all machines have one user here.
@@ -218,15 +218,15 @@ impl Machines {
             "systemctl enable zookeeper" | "systemctl disable zookeeper" => {}
             "systemctl restart zookeeper" => self.start_zookeeper(machine),
             "systemctl stop zookeeper" => {
-                let mut said = String::new();
+                let mut output = String::new();
                 // The operator stops ZooKeeper once the take-over has reported.
                 if let Some(mut command) = self.waiting.take() {
                     assert!(command.ends().success(), "{}", command.log());
-                    said = command.log();
+                    output = command.log();
                 }
                 let mut server = self.zookeepers.remove(&machine).expect("it runs");
                 server.end_with(Signal::TERM);
-                return said;
+                return output;
             }
             _ if line.starts_with("sed ") && line.ends_with(SAVED) => {
                 self.copy_saved_settings(machine);

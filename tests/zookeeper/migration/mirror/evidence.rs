@@ -82,10 +82,10 @@ fn a_lost_zookeeper_needs_an_explicit_command() {
         assert_eq!(site.take_over("3s").ends().code(), Some(1));
 
         let forced = force("--timeout=60s");
-        let said = String::from_utf8_lossy(&forced.stderr);
+        let output = String::from_utf8_lossy(&forced.stderr);
         assert!(
-            forced.status.success() && said.contains("after zxid 0x100000001 is missing"),
-            "{said}"
+            forced.status.success() && output.contains("after zxid 0x100000001 is missing"),
+            "{output}"
         );
         wait_for_success(&["set", "/first", "written", "--server", &site.http]);
         wait_until(

@@ -16,9 +16,9 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
     let client = |key: &str, id: &ClientId| words.with(key, &args![client = id]);
     let number = |key: &str, number: u64| words.with(key, &args![n = number]);
     let chance = |key: &str, per_mille| words.with(key, &args![percent = percent(per_mille)]);
-    let on = |ends: &Option<(NodeId, NodeId)>, said: String| match ends {
-        Some((from, to)) => format!("{said} {}", link("did-on-link", from, to)),
-        None => said,
+    let on = |ends: &Option<(NodeId, NodeId)>, text: String| match ends {
+        Some((from, to)) => format!("{text} {}", link("did-on-link", from, to)),
+        None => text,
     };
     match intervention {
         SimAction::Unplug(id) => node("did-unplug", id),

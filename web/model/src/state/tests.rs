@@ -124,7 +124,7 @@ fn a_shared_run_is_reproduced_with_its_hash() {
         .map(|line| line.body)
         .collect();
     assert!(
-        text.contains(&command::Body::Said("Created /app".to_owned())),
+        text.contains(&command::Body::Text("Created /app".to_owned())),
         "{text:?}"
     );
 }
@@ -168,7 +168,7 @@ fn a_shared_run_shows_what_was_shown() {
     assert_eq!(other.console.client, Some(ClientId(1)));
     assert_eq!(other.run.current().name.as_deref(), Some("two views"));
     // What does not exist is not shown, and a name has its limit.
-    for (said, lie) in [
+    for (text, lie) in [
         ("&at=2", "&at=9"),
         ("&client=1", "&client=999"),
         (
@@ -177,8 +177,8 @@ fn a_shared_run_shows_what_was_shown() {
         ),
         ("&tab=clients", "&tab=lesson"),
     ] {
-        assert!(link.contains(said), "{said} in {link}");
-        let other = opened(&link.replace(said, lie));
+        assert!(link.contains(text), "{text} in {link}");
+        let other = opened(&link.replace(text, lie));
         assert_eq!(other.sim().digest(), model.sim().digest());
         assert!(
             other.console.at == NodeId(2) || other.console.at == NodeId(1),
@@ -314,15 +314,15 @@ fn what_a_client_tells_again_and_again_is_one_line() {
     }
     assert!(model.seek(Span::from_ms(30_000)));
     let lines = model.console_lines();
-    let said = |line: &Line| line.times;
-    let often = lines.iter().map(said).max().expect("something is said");
+    let text = |line: &Line| line.times;
+    let often = lines.iter().map(text).max().expect("something is said");
     assert!(1 < often, "it looked for a leader once");
     for pair in lines.windows(2) {
         assert!(!pair[1].repeats(&pair[0]), "{pair:?}");
     }
     // Each attempt is counted.
     let reported = |line: &Line| matches!(line.body, command::Body::Event(_));
-    let counted: u32 = lines.iter().filter(|line| reported(line)).map(said).sum();
+    let counted: u32 = lines.iter().filter(|line| reported(line)).map(text).sum();
     let happened = model
         .run
         .journal()

@@ -114,11 +114,11 @@ fn open_all(links: &str) -> usize {
                 assert!(form != "tree" || model.shows_tree(), "{link}");
                 assert_run(&model, script, same_core, link);
                 let shared = SharedRun::read(&unpacked(link).replace("#/embed/run", "#/run"));
-                let said = shared.expect("a run").expect("a sane one").view_state;
-                if let Some(tab) = said.tab.filter(|tab| *tab != Tab::Lesson) {
+                let view_state = shared.expect("a run").expect("a sane one").view_state;
+                if let Some(tab) = view_state.tab.filter(|tab| *tab != Tab::Lesson) {
                     assert_eq!(model.ui.tab, tab, "{link}");
                 }
-                assert_eq!(model.view_state().branch, said.branch, "{link}");
+                assert_eq!(model.view_state().branch, view_state.branch, "{link}");
             }
             ["lesson", name, "1"] if let Some(attempt) = &model.course.attempt => {
                 assert_eq!(attempt.board.key(), format!("rule-{name}"), "{link}");

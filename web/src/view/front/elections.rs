@@ -25,7 +25,7 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
         };
         html! {
             <li key={place} class={term_class(election.term.0)}>
-                <b class="term">{ term(election.term.0) }</b><span>{ said(words, election) }</span>
+                <b class="term">{ term(election.term.0) }</b><span>{ describe(words, election) }</span>
                 { for is_seen.then(|| html! { <time>{ words.with(when.0, &args![s = when.1]) }</time> }) }
             </li>
         }
@@ -38,7 +38,7 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
     }
 }
 
-fn said(words: &Words, election: &Election) -> String {
+fn describe(words: &Words, election: &Election) -> String {
     let (key, old) = match election.after {
         Some((Deed::Killed(id), _)) => ("elections-killed", id.0),
         Some((Deed::Froze(id), _)) => ("elections-froze", id.0),

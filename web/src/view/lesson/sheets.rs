@@ -111,10 +111,10 @@ fn texts(words: &Words, lesson: &Lesson) -> (Vec<(String, Vec<String>)>, [String
             closing[place] = passage.text;
             continue;
         }
-        let (said, tasks) = &mut steps[passage.step];
-        said.extend([&passage.text, " "]);
+        let (text, tasks) = &mut steps[passage.step];
+        text.extend([&passage.text, " "]);
         if let Some((task, outcome)) = passage.task {
-            said.extend(["(", &task, ") ", &outcome, " "]);
+            text.extend(["(", &task, ") ", &outcome, " "]);
             tasks.push(task);
         }
     }

@@ -207,7 +207,7 @@ fn console(props: &PanelProps, model: &Model) -> Html {
         .iter()
         .rev()
         .enumerate()
-        .map(|(place, line)| html! { <div key={lines.len() - place}>{ said(words, line) }</div> })
+        .map(|(place, line)| html! { <div key={lines.len() - place}>{ describe(words, line) }</div> })
         .collect();
     let tries = FIRST.iter().map(|text| html! { <button key={*text} class="btn" onclick={props.handle.on(Client::Command((*text).to_owned()))}>{ *text }</button> });
     html! {
@@ -222,11 +222,11 @@ fn console(props: &PanelProps, model: &Model) -> Html {
     }
 }
 
-fn said(words: &Words, line: &Line) -> Html {
+fn describe(words: &Words, line: &Line) -> Html {
     let who = line.client.map(sentence::client_name).unwrap_or_default();
     match &line.body {
         Body::Typed(text) => html! { <span class="in">{ format!("{who}> {text}") }</span> },
-        Body::Said(text) => html! { <span>{ text }</span> },
+        Body::Text(text) => html! { <span>{ text }</span> },
         Body::Watch(text) => html! { <span class="ev">{ text }</span> },
         Body::Failed(error, path) => {
             let meaning = words.get(match error {

@@ -122,7 +122,7 @@ fn Line(line: &LineProps) -> Html {
         (weight > 1).then_some("big"),
         bad.then_some("bad")
     );
-    let said = match (line.times, many(event)) {
+    let text = match (line.times, many(event)) {
         (1, _) => sentence::sentence(words, event),
         (times, Some(key)) => words.with(key, &args![n = Word::Count(times)]),
         (times, None) => format!("{} \u{d7}{times}", sentence::sentence(words, event)),
@@ -142,7 +142,7 @@ fn Line(line: &LineProps) -> Html {
         <li {class}>
             <button {onclick}>
                 <span class={classes!("who", visitor.then_some("you"))} aria-hidden="true">{ sign }</span>
-                <span class="said">{ said }<time>{ seconds(model.run.since_start(event.time).0) }</time></span>
+                <span class="said">{ text }<time>{ seconds(model.run.since_start(event.time).0) }</time></span>
             </button>
         </li>
     }

@@ -119,7 +119,7 @@ fn card(model: &Model, guest: Guest, name: &str, call: Option<CallReport>) -> Ht
 }
 
 fn chip(words: &Words, name: &str, call: Option<CallReport>, is_small: bool) -> Html {
-    let said = match call {
+    let phrase = match call {
         None => text(
             "small",
             at(-54.0, 5.0),
@@ -137,7 +137,7 @@ fn chip(words: &Words, name: &str, call: Option<CallReport>, is_small: bool) -> 
             html! { <g class={classes!("result", class)}>{ for call }{ text("verdict short", at(-54.0, y), clipped(&verdict, columns)) }</g> }
         }
     };
-    html! { <>{ plate("plate", at(0.0, 0.0), at(184.0, 38.0), 11) }{ badge(at(-74.0, 0.0), 26.0, name) }{ said }</> }
+    html! { <>{ plate("plate", at(0.0, 0.0), at(184.0, 38.0), 11) }{ badge(at(-74.0, 0.0), 26.0, name) }{ phrase }</> }
 }
 
 const fn class_of(outcome: &Outcome) -> &'static str {

@@ -58,7 +58,7 @@ pub(super) struct OtterProps {
     /// Where its button is, if it can be restarted.
     restart: Option<Point>,
     /// The value that the visitor has chosen to see for all nodes.
-    said: Option<String>,
+    speech_text: Option<String>,
     lang: Lang,
 }
 
@@ -85,7 +85,7 @@ impl OtterProps {
             .value_on_stage
             .checked_sub(1)
             .filter(|_| !is_real);
-        let said = wanted.and_then(|place| {
+        let speech_text = wanted.and_then(|place| {
             let key = VALUES.get(place)?;
             Some(format!(
                 "{} {}",
@@ -128,7 +128,7 @@ impl OtterProps {
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
             restart: (member.is_none() && !is_watched && model.course.attempt.is_none())
                 .then(|| layout.restart_button()),
-            said,
+            speech_text,
             lang: model.words.lang,
         }
     }
@@ -261,7 +261,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
             { tag }
             <g>{ for otter.tally.map(|votes| tally(votes, otter.form == "leader")) }</g>
             { disk(otter) }
-            { for otter.said.clone().map(|said| text("said", at(0.0, 81.0), said)) }
+            { for otter.speech_text.clone().map(|speech_text| text("said", at(0.0, 81.0), speech_text)) }
         </g>
     }
 }
@@ -308,8 +308,11 @@ fn name(words: &Words, otter: &OtterProps) -> String {
         term = otter.term,
         value = otter.held.clone().unwrap_or_default()
     ];
-    let said = otter.said.iter().map(|said| format!(", {said}"));
-    words.with(key, &names) + &said.collect::<String>()
+    let speech_text = otter
+        .speech_text
+        .iter()
+        .map(|speech_text| format!(", {speech_text}"));
+    words.with(key, &names) + &speech_text.collect::<String>()
 }
 
 /// The disk with the messages that wait for it.

@@ -226,14 +226,14 @@ fn append_entries_is_answered_with_the_term_for_the_leader_to_update_itself() {
 /// A follower with this log in term 3 is sent one append by node 2.
 fn check_append(own: &[u64], message: Message, answer: &str, terms: &[u64], commit: u64) {
     let mut net = Net::with_logs(&[(3, own), (3, &[]), (3, &[])]);
-    let said = match &net.answer(1, 2, message)[..] {
+    let output = match &net.answer(1, 2, message)[..] {
         [Message::Appended { matched, .. }] => alloc::format!("matched {matched}"),
         [Message::Rejected { term, prev, hint }] => {
             alloc::format!("no: term {term} prev {prev} hint {hint}")
         }
         other => alloc::format!("{other:?}"),
     };
-    assert_eq!(said, answer);
+    assert_eq!(output, answer);
     assert_eq!(net.terms(1), terms);
     assert_eq!(net.raft(1).commit(), Index(commit));
     assert_eq!(net.halted.len(), 0);

@@ -139,7 +139,7 @@ impl Log {
                 }
             }
         };
-        let mut said = said(verb, &result);
+        let mut output = describe(verb, &result);
         for Change { kind, path, .. } in core::mem::take(&mut self.changes) {
             let mark = match kind {
                 EventKind::NodeCreated => '+',
@@ -147,9 +147,9 @@ impl Log {
                 EventKind::NodeDataChanged => '!',
                 EventKind::NodeChildrenChanged => '~',
             };
-            said += &format!(" {mark}{path}");
+            output += &format!(" {mark}{path}");
         }
-        said
+        output
     }
 }
 
@@ -224,7 +224,7 @@ fn op(line: &str) -> Op {
     }
 }
 
-fn said(verb: &str, result: &Result<Response, Error>) -> String {
+fn describe(verb: &str, result: &Result<Response, Error>) -> String {
     match result {
         Err(error) => error.name().into(),
         Ok(Response::Created { path, stat: None }) => path.clone(),
@@ -241,7 +241,7 @@ fn said(verb: &str, result: &Result<Response, Error>) -> String {
         Ok(Response::Children { names, .. }) => names.join(","),
         Ok(Response::Acl { acl, .. }) => acl::text(acl),
         Ok(Response::Multi(results)) => {
-            let results = results.iter().map(|result| said("set", result));
+            let results = results.iter().map(|result| describe("set", result));
             format!("[{}]", results.collect::<Vec<_>>().join(" "))
         }
         Ok(_) => "ok".into(),

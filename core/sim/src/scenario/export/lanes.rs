@@ -86,8 +86,8 @@ impl Lanes {
         let (top, bottom) = (y(from.1), y(self.row));
         let part = i64::from(lost.unwrap_or(1_000));
         let end = x + (end - x) * part / 1_000;
-        let said = packet_body(carried);
-        let kind = said.split(' ').next().unwrap_or_default();
+        let label = packet_body(carried);
+        let kind = label.split(' ').next().unwrap_or_default();
         let class = match carried {
             _ if lost.is_some() => "lost",
             PacketBody::Peer(_) if kind.starts_with("heartbeat") => "beat",
@@ -98,10 +98,10 @@ impl Lanes {
             None => "marker-end=\"url(#to)\"",
             Some(_) => "",
         };
-        let said = escaped(&said);
+        let label = escaped(&label);
         let _ = write!(
             self.text,
-            "<g class=\"m {class}\"><title>{said}</title><path d=\"M{x} {top}L{end} {bottom}\" {ends}/>"
+            "<g class=\"m {class}\"><title>{label}</title><path d=\"M{x} {top}L{end} {bottom}\" {ends}/>"
         );
         if lost.is_some() {
             let _ = write!(
@@ -119,13 +119,13 @@ impl Lanes {
     }
 
     /// Draws a line across all lanes.
-    fn across(&mut self, class: &str, said: &str, time: Time) {
+    fn across(&mut self, class: &str, label: &str, time: Time) {
         self.next(time);
         let y = y(self.next(time));
-        let said = escaped(said);
+        let label = escaped(label);
         let _ = writeln!(
             self.text,
-            "<line class=\"{class}\" x1=\"60\" y1=\"{y}\" x2=\"100%\" y2=\"{y}\"/><text x=\"62\" y=\"{}\">{said}</text>",
+            "<line class=\"{class}\" x1=\"60\" y1=\"{y}\" x2=\"100%\" y2=\"{y}\"/><text x=\"62\" y=\"{}\">{label}</text>",
             y - 3
         );
     }

@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
 use super::survey::{
-    Answer, Answers, leader_of, no_leader, reachable, said, several_clusters, status_of, statuses,
-    survey,
+    Answer, Answers, error_text, leader_of, no_leader, reachable, several_clusters, status_of,
+    statuses, survey,
 };
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
@@ -128,11 +128,11 @@ impl<'a> Leader<'a> {
         match exchange_within(limit, &access, &self.server, (method, path), &[]).await {
             Ok((200 | 204, body)) => Ok(body),
             Ok((307, _)) => Err(Failed(1, "the leader has changed: try again".into())),
-            Ok((_, why)) if is_outcome_unknown(&said(&why)) => Err(Failed(
+            Ok((_, why)) if is_outcome_unknown(&error_text(&why)) => Err(Failed(
                 UNREACHABLE,
-                format!("{}; see `otterkeeper cluster status`", said(&why)),
+                format!("{}; see `otterkeeper cluster status`", error_text(&why)),
             )),
-            Ok((_, why)) => Err(Failed(1, said(&why))),
+            Ok((_, why)) => Err(Failed(1, error_text(&why))),
             Err(why) => Err(Failed(
                 UNREACHABLE,
                 format!(

@@ -8,7 +8,7 @@ use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::survey::said;
+use super::survey::error_text;
 use crate::cli::console::failure::{FAILED, UNREACHABLE};
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Servers;
@@ -79,8 +79,8 @@ pub(super) async fn ask(servers: &Servers, method: &str, path: &str) -> Result<S
     for server in &servers.server {
         match exchange_within(LIMIT, &servers.access, server, (method, path), &[]).await {
             Ok((200..300, body)) => return Ok(body),
-            Ok((503, body)) => reasons.push(format!("{server}: {}", said(&body))),
-            Ok((_, body)) => return Err(Failed(FAILED, said(&body))),
+            Ok((503, body)) => reasons.push(format!("{server}: {}", error_text(&body))),
+            Ok((_, body)) => return Err(Failed(FAILED, error_text(&body))),
             Err(why) => reasons.push(format!("{server}: {why}")),
         }
     }

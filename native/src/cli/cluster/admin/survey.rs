@@ -125,7 +125,7 @@ pub(crate) async fn status_of(access: &Access, server: &str) -> Result<Value, No
     let why = match code {
         200 => return serde_json::from_str(&body).map_err(not_otterkeeper),
         _ if body.trim().is_empty() => format!("it replied with HTTP status {code}"),
-        _ => format!("it replied: {}", said(&body)),
+        _ => format!("it replied: {}", error_text(&body)),
     };
     Err(NoStatus::Refused(why))
 }
@@ -241,7 +241,7 @@ fn succession(answers: &Answers) -> Option<String> {
 }
 
 /// The sentence in an answer that refuses a request, in plain text or in JSON.
-pub(crate) fn said(body: &str) -> String {
+pub(crate) fn error_text(body: &str) -> String {
     let refusal = serde_json::from_str::<ErrorReply>(body);
     let text = refusal
         .as_ref()

@@ -8,7 +8,7 @@ use otterkeeper_api::take_over::{Switch, TakeOver};
 use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
-use super::survey::{no_leader, reachable, said, several_clusters, survey};
+use super::survey::{error_text, no_leader, reachable, several_clusters, survey};
 use crate::cli::args::time_spans;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::print::errln;
@@ -91,8 +91,10 @@ impl Args {
             _ => "",
         };
         match exchange(access, server, method, &format!("/api/v1/take-over{query}")).await {
-            Ok((200, body)) => serde_json::from_str(&body).map_err(|_| failed(1, &said(&body))),
-            Ok((_, body)) => Err(failed(1, &said(&body))),
+            Ok((200, body)) => {
+                serde_json::from_str(&body).map_err(|_| failed(1, &error_text(&body)))
+            }
+            Ok((_, body)) => Err(failed(1, &error_text(&body))),
             Err(why) => Err(failed(
                 UNREACHABLE,
                 &format!("{why}. The mirror may still take over: repeat this command"),

@@ -7,7 +7,7 @@ use otterkeeper_api::status::Warning;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 
 use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, reachable, said};
+use crate::cli::cluster::admin::survey::{Answers, error_text, reachable};
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
 
@@ -38,7 +38,7 @@ async fn ask(access: &Access, server: &str) -> Result<Sessions, String> {
     let path = format!("/api/v1/sessions?plain&limit={NAMED}");
     match exchange_within(LIMIT, access, server, ("GET", &path), &[]).await? {
         (200, body) => serde_json::from_str(&body).map_err(|_| NOT_OTTERKEEPER.to_owned()),
-        (_, body) => Err(said(&body)),
+        (_, body) => Err(error_text(&body)),
     }
 }
 

@@ -71,11 +71,11 @@ fn launch(layout: &Layout, pid_file: &PidFile, pid_path: &Path) -> anyhow::Resul
     }
     fs::remove_file(pid_path)?;
     log.seek(SeekFrom::Start(earlier))?;
-    let said = io::read_to_string(log)?;
+    let output = io::read_to_string(log)?;
     let (status, log) = (server.wait()?, log_path.display());
     bail!(
         "the server exited ({status}) and wrote to {log}:\n{}",
-        said.trim_end()
+        output.trim_end()
     )
 }
 

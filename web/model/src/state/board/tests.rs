@@ -104,8 +104,8 @@ fn a_move_that_leads_nowhere_is_explained() {
         ("overwrite", "campaign-1.wait", "dead end"),
         ("two-holders", "freeze-a.store-b.wake-a", "dead end"),
     ] {
-        let said = opened(name, moves).setback().unwrap_or_default();
-        assert!(said.contains(words), "{moves}: {said}");
+        let text = opened(name, moves).setback().unwrap_or_default();
+        assert!(text.contains(words), "{moves}: {text}");
     }
     for board in boards::challenges() {
         for count in 0..=board.solution.len() {

@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn no_write_is_said_to_survive_that_was_not_made() {
+    fn only_real_writes_are_reported_as_surviving() {
         let mut model = Model::new(3, 7, Lang::En);
         watch(&mut model, "pull the plug");
         model.update(Intervene::KillLeader);

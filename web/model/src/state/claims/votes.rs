@@ -120,8 +120,8 @@ mod tests {
         assert_eq!(tallies(&model), [Some(2), Some(2), None, None]);
         let speakers = model.speech().into_iter();
         let speakers = Vec::from_iter(speakers.map(|speech| (speech.node.0, speech.text)));
-        let said = |candidate| format!("\u{2713} I voted for {candidate}");
-        assert_eq!(speakers, [(3, said(1)), (4, said(2))]);
+        let text = |candidate| format!("\u{2713} I voted for {candidate}");
+        assert_eq!(speakers, [(3, text(1)), (4, text(2))]);
         assert!(model.parcels().is_empty());
     }
 

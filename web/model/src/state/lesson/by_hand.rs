@@ -228,16 +228,16 @@ fn every_task_can_be_done_by_hand_at_any_pace() {
         assert!(model.teach(&lesson.name, 0));
         for (step, one) in lesson.steps.iter().enumerate() {
             let key = format!("{} {}", lesson.name, one.name);
-            let said = format!("{key}, every {} ms, early: {}", pace.0, pace.1);
+            let text = format!("{key}, every {} ms, early: {}", pace.0, pace.1);
             assert!(
                 !model.playback.playing,
-                "{said}: a step begins with time paused"
+                "{text}: a step begins with time paused"
             );
             if !one.is_reading() {
                 match succeed(&mut model, &key, step, pace) {
-                    Some(waited) if longest.0 < waited => longest = (waited, said),
+                    Some(waited) if longest.0 < waited => longest = (waited, text),
                     Some(_) => {}
-                    None => wrong.push(format!("{said} {}", told(&model))),
+                    None => wrong.push(format!("{text} {}", told(&model))),
                 }
             }
             model.update(Learn::Step(step + 1));

@@ -77,8 +77,8 @@ fn every_lesson_can_be_done_by_its_button() {
             // Every event has a sentence in Korean, broken invariants included.
             let words = Words::new(Lang::Ko);
             for event in model.run.journal() {
-                let said = crate::sentence::sentence(&words, event);
-                assert!(!is_english(&said), "{}: {said}", lesson.name);
+                let text = crate::sentence::sentence(&words, event);
+                assert!(!is_english(&text), "{}: {text}", lesson.name);
             }
             let expected: Vec<_> = lesson.breaks().map(Property::named).collect();
             let mut broken = model.sim().counterexamples().iter();

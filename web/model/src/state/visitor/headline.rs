@@ -70,12 +70,12 @@ impl Truth<'_> {
                 .or_else(|| self.judge_write(&claim, value))
                 .or_else(|| self.judge_state(&claim, value));
             let is_known = verdict.is_some() || GENERAL.iter().any(|words| claim.contains(words));
-            let said = (&claim, &headline.text, &headline.detail);
-            self.check(is_known, "nobody checks this sentence", said);
+            let shown = (&claim, &headline.text, &headline.detail);
+            self.check(is_known, "nobody checks this sentence", shown);
             self.check(
                 verdict != Some(false),
                 &claim.replace(char::is_numeric, "#"),
-                said,
+                shown,
             );
         }
         self.check_count();

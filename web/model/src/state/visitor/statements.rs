@@ -48,7 +48,7 @@ fn picture(model: &Model) -> Vec<String> {
     let (layout, guests) = model.tree_layout();
     for guest in &guests {
         let (name, card) = (client_name(guest.id), model.card(*guest));
-        let said = if model.shows_tree() {
+        let shown = if model.shows_tree() {
             let token = card.token.map(|_| "padlock".to_owned());
             vec![
                 Some(card.doing),
@@ -62,7 +62,7 @@ fn picture(model: &Model) -> Vec<String> {
                 .flat_map(|it| [Some(it.verdict), Some(it.detail)])
                 .collect()
         };
-        facts.extend(said.into_iter().flatten().map(|it| format!("{name} {it}")));
+        facts.extend(shown.into_iter().flatten().map(|it| format!("{name} {it}")));
     }
     for it in model.threads(&layout, &guests) {
         facts.push(format!(
@@ -76,10 +76,10 @@ fn picture(model: &Model) -> Vec<String> {
     let drawn = deleted.filter(|path| layout.boxes.iter().any(|it| it.path == *path));
     facts.extend(drawn.map(|path| format!("deleted {}", model.znode_name(path))));
     for storage in model.storages() {
-        let said = [storage.value, storage.fence]
+        let shown = [storage.value, storage.fence]
             .into_iter()
             .chain(storage.write.map(|it| it.1));
-        facts.extend(said.map(|it| format!("storage {it}")));
+        facts.extend(shown.map(|it| format!("storage {it}")));
     }
     facts
 }

@@ -247,7 +247,7 @@ impl<'a> Truth<'a> {
             else {
                 continue;
             };
-            let said = (&report.call, &report.verdict, &report.detail);
+            let shown = (&report.call, &report.verdict, &report.detail);
             let call = self
                 .sim
                 .history(guest.id)
@@ -262,7 +262,7 @@ impl<'a> Truth<'a> {
                 (Outcome::Waiting, _) => self.holds(&format!("unanswered client-{}", guest.id.0)),
                 _ => false,
             };
-            self.check(is_true, "a card has another outcome", said);
+            self.check(is_true, "a card has another outcome", shown);
             let is_own_fault = matches!(
                 report.outcome,
                 Outcome::Refused(Error::NodeExists | Error::NoNode)
@@ -271,13 +271,13 @@ impl<'a> Truth<'a> {
             self.check(
                 !(is_own_fault && is_of_button),
                 "the Write button fails",
-                said,
+                shown,
             );
             if report.detail == "committed anyway" {
                 let is_true = self
                     .entry_with(guest.home, value)
                     .is_some_and(|it| self.is_committed(it.id));
-                self.check(is_true, "a card's write is not committed", said);
+                self.check(is_true, "a card's write is not committed", shown);
             }
             if let Some(count) = numbers(&report.detail).first() {
                 // A log can have the value twice, and then the reply tells which entry counts.
@@ -288,7 +288,7 @@ impl<'a> Truth<'a> {
                     _ => self.entry_with(guest.home, value),
                 };
                 let copies = entry.map(|it| self.copies(it.id));
-                self.check(copies == Some(*count), "a card miscounts the copies", said);
+                self.check(copies == Some(*count), "a card miscounts the copies", shown);
             }
         }
     }
@@ -306,7 +306,7 @@ impl<'a> Truth<'a> {
         let client = |id| sim.clients().find(|it| it.id == id);
         for guest in &guests {
             let (card, view) = (model.card(*guest), client(guest.id));
-            let said = (&card.title, &card.doing, &card.session);
+            let shown = (&card.title, &card.doing, &card.session);
             let has = |wanted| {
                 let mut all = sim.standings(guest.id);
                 all.any(|(kind, _, it)| {
@@ -316,18 +316,18 @@ impl<'a> Truth<'a> {
             self.check(
                 guest.is_gone == view.is_none(),
                 "a client is not killed",
-                said,
+                shown,
             );
             self.check(
                 card.token.is_some() == (view.is_some() && has(RecipeKind::Lock)),
                 "a padlock is wrong",
-                said,
+                shown,
             );
             self.check(
                 card.is_master
                     || !(has(RecipeKind::Election) && view.is_some_and(|it| it.attached)),
                 "a master is unmarked",
-                said,
+                shown,
             );
             let lives = view.is_some_and(|it| {
                 node.machine().session(it.session).is_some() || node.applied().0 < it.session.0
@@ -335,7 +335,7 @@ impl<'a> Truth<'a> {
             self.check(
                 !(card.has_expired && lives),
                 "a session has not expired",
-                said,
+                shown,
             );
         }
         for thread in model.threads(&layout, &guests) {

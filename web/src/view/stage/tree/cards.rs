@@ -69,8 +69,8 @@ fn client(
     } else {
         5.0
     };
-    let said = card.news.as_ref().map_or("", |(_, text)| text);
-    let label = format!("{}: {}, {} {said}", card.title, card.doing, card.session);
+    let phrase = card.news.as_ref().map_or("", |(_, text)| text);
+    let label = format!("{}: {}, {} {phrase}", card.title, card.doing, card.session);
     let onkeydown = opens_menu(handle, Ui::ClientMenu(guest.id));
     html! {
         <g key={guest.id.0} id={format!("card-{}", guest.id.0)} {class} style={colour(guest.id)} role="button" tabindex="0"
@@ -82,7 +82,7 @@ fn client(
             { text("doing", at(x, y), clipped(&card.doing, columns)) }
             { text("small session", at(x, 4.0 + pitch), card.session) }
             { for card.token.map(|token| padlock(&model.words, layout, token)) }
-            { for card.news.map(|(news, said)| note(model, layout, news, &said)) }
+            { for card.news.map(|(news, phrase)| note(model, layout, news, &phrase)) }
         </g>
     }
 }
@@ -97,12 +97,12 @@ const fn look(news: News) -> (&'static str, &'static str) {
 }
 
 /// An event, pinned to the lower edge of a card.
-fn note(model: &Model, layout: &TreeLayout, news: News, said: &str) -> Html {
-    let (said, (class, icon)) = (
-        clipped(said, if layout.is_tall { 18 } else { 24 }),
+fn note(model: &Model, layout: &TreeLayout, news: News, phrase: &str) -> Html {
+    let (phrase, (class, icon)) = (
+        clipped(phrase, if layout.is_tall { 18 } else { 24 }),
         look(news),
     );
-    let size = pill(&said, model.stage.text_growth(layout.size)).plus(28.0, 0.0);
+    let size = pill(&phrase, model.stage.text_growth(layout.size)).plus(28.0, 0.0);
     let spot = at(
         ((layout.card_size.x - size.x) / 2.0).min(0.0),
         (layout.card_size.y + size.y) / 2.0 - 4.0,
@@ -111,7 +111,7 @@ fn note(model: &Model, layout: &TreeLayout, news: News, said: &str) -> Html {
         <g class={classes!("pinned", class)} data-testid={class} transform={spot.translate()}>
             { plate("", at(0.0, 0.0), size, 11) }
             <path d={icon} transform={at(14.0 - size.x / 2.0, 0.0).translate()} />
-            { text("mid", at(10.0, 4.5), said) }
+            { text("mid", at(10.0, 4.5), phrase) }
         </g>
     }
 }
@@ -156,7 +156,7 @@ fn storage(model: &Model, layout: &TreeLayout, storage: &Storage, spot: Point) -
             { text("strong", at(x, 5.0 - pitch), model.words.get("card-storage")) }
             { text("doing", at(x, 5.0), clipped(&storage.value, 20)) }
             { text("small", at(x, 4.0 + pitch), &storage.fence) }
-            { for storage.write.as_ref().map(|(news, said)| note(model, layout, *news, said)) }
+            { for storage.write.as_ref().map(|(news, phrase)| note(model, layout, *news, phrase)) }
         </g>
     }
 }

@@ -238,12 +238,12 @@ fn reconfig_checks_in_zookeepers_order() {
             version,
             met: met.clone(),
         };
-        let said = match log.write(SessionId(2), WriteRequest::Reconfig(request)) {
+        let output = match log.write(SessionId(2), WriteRequest::Reconfig(request)) {
             Applied::Reconfigured { result, .. } => result.unwrap_err().name(),
             Applied::Pending(_) => "pending",
             other => panic!("{other:?}"),
         };
-        assert_eq!(said, expected, "{joining} {leaving} {version:?}");
+        assert_eq!(output, expected, "{joining} {leaving} {version:?}");
     };
     let anyone = [];
     let superuser = [Identity {

@@ -80,8 +80,9 @@ fn soft_quotas_only_count() {
     let mut log = with_quota("count=2,bytes=8");
     let exceeded = |log: &Log| {
         let quotas = log.machine.tree.quotas();
-        let said = quotas.map(|(path, limits, used)| (path.to_string(), limits.is_exceeded(used)));
-        said.collect::<Vec<_>>()
+        let output =
+            quotas.map(|(path, limits, used)| (path.to_string(), limits.is_exceeded(used)));
+        output.collect::<Vec<_>>()
     };
     assert_eq!(exceeded(&log), [("/a".to_string(), false)]);
     assert_eq!(log.line("create /a/c"), "/a/c +/a/c ~/a");

@@ -199,7 +199,7 @@ mod tests {
 
     const PATH: &str = "/x";
 
-    fn call(tag: u64, at: (u64, u64), zxid: u64, asked: Request, said: Response) -> Call {
+    fn call(tag: u64, at: (u64, u64), zxid: u64, asked: Request, response: Response) -> Call {
         Call {
             tag,
             node: NodeId(1),
@@ -210,7 +210,7 @@ mod tests {
                 zxid: Index(zxid),
                 reply: Reply {
                     zxid: Index(zxid),
-                    result: Ok(said),
+                    result: Ok(response),
                 },
             }),
         }
@@ -245,11 +245,11 @@ mod tests {
             path: PATH.into(),
             watch: false,
         };
-        let said = Response::Data {
+        let response = Response::Data {
             data: None,
             stat: stat(1),
         };
-        call(tag, at, zxid, Request::Read(read), said)
+        call(tag, at, zxid, Request::Read(read), response)
     }
 
     fn ages(calls: [(u32, Vec<Call>); 2]) -> Vec<(u32, u64, u64)> {
@@ -285,11 +285,11 @@ mod tests {
                 mode: CreateMode::Persistent,
                 stat: false,
             };
-            let said = Response::Created {
+            let response = Response::Created {
                 path: "/a/b".into(),
                 stat: None,
             };
-            call(1, (10, 20), 5, Request::Write(op), said)
+            call(1, (10, 20), 5, Request::Write(op), response)
         };
         let deleted = || {
             let op = Op::Delete {
@@ -304,11 +304,11 @@ mod tests {
                 path: "/a".into(),
                 watch: false,
             };
-            let said = Response::Children {
+            let response = Response::Children {
                 names: vec![],
                 stat: stat(1),
             };
-            call(1, (50, 52), 4, Request::Read(read), said)
+            call(1, (50, 52), 4, Request::Read(read), response)
         };
         assert_eq!(ages([(1, vec![made()]), (2, vec![list()])]), [(2, 1, 30)]);
         assert_eq!(ages([(1, vec![made(), deleted()]), (2, vec![list()])]), []);

@@ -9,7 +9,7 @@ use otterkeeper_api::status::Summary;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use serde_json::json;
 
-use super::{Answer, Answers, LIMIT, NoStatus, said, status_of, statuses};
+use super::{Answer, Answers, LIMIT, NoStatus, error_text, status_of, statuses};
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
@@ -21,7 +21,7 @@ pub(crate) async fn cluster_of(access: &Access, server: &str) -> Result<Cluster,
     let request = ("GET", "/api/v1/cluster");
     let cluster: Cluster = match exchange_within(2 * LIMIT, access, server, request, &[]).await? {
         (200, body) => serde_json::from_str(&body).map_err(|_| NOT_OTTERKEEPER)?,
-        (_, body) => return Err(said(&body)),
+        (_, body) => return Err(error_text(&body)),
     };
     if cluster.state != State::Running || cluster.members.is_empty() {
         return Err(format!("it is not a member (state: {})", cluster.state));
