@@ -8,7 +8,7 @@ mod find;
 mod fuzzing;
 mod learners;
 mod lesson;
-mod life;
+mod lifecycle;
 pub(crate) mod limits;
 mod linear;
 mod mutant;

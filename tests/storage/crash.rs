@@ -188,7 +188,7 @@ fn snapshot(rng: &mut Rng, last: LogId) -> Vec<SavePart> {
 
 /// The course of one life of a member.
 #[derive(Clone, Copy)]
-struct Life {
+struct Run {
     writes: usize,
     /// Plants the bug that these tests must catch: writes are reported before the sync.
     reports_early: bool,
@@ -251,9 +251,9 @@ impl Member {
     }
 
     /// Writes until the planned writes are done or the disk refuses.
-    fn live(&mut self, life: Life) -> Result<(), String> {
+    fn live(&mut self, run: Run) -> Result<(), String> {
         let (mut wal, mut snapshots) = self.open()?;
-        for _ in 0..life.writes {
+        for _ in 0..run.writes {
             let mut batch = Vec::new();
             for _ in 0..=below(&mut self.rng, 3) {
                 let (mut records, parts) = next_write(&mut self.rng, &self.model);
@@ -264,12 +264,12 @@ impl Member {
                     }
                 }
                 self.model.apply(&records, &mut self.possible);
-                if life.reports_early {
+                if run.reports_early {
                     records.sync = false;
                 }
                 batch.push(records);
             }
-            let sync = life.reports_early || batch.iter().any(|records| records.sync);
+            let sync = run.reports_early || batch.iter().any(|records| records.sync);
             let in_force = batch
                 .iter()
                 .rev()
@@ -291,7 +291,7 @@ impl Member {
             }
         }
         // Some lives end with an orderly stop, which the power may cut short too.
-        if !life.reports_early && below(&mut self.rng, 3) == 0 && wal.seal().is_ok() {
+        if !run.reports_early && below(&mut self.rng, 3) == 0 && wal.seal().is_ok() {
             self.possible = vec![self.model.clone()];
         }
         Ok(())
@@ -310,9 +310,9 @@ impl Member {
 
 /// Three lives. The first two end at an operation drawn from the seed, or at `stop`. Some end by a failed sync, and
 /// after some the machine runs on and starts the program again.
-fn lives(seed: u64, stop: Option<u64>, reports_early: bool) -> Result<u64, String> {
+fn three_runs(seed: u64, stop: Option<u64>, reports_early: bool) -> Result<u64, String> {
     let mut member = Member::new(seed);
-    let life = Life {
+    let run = Run {
         writes: 25,
         reports_early,
     };
@@ -328,7 +328,7 @@ fn lives(seed: u64, stop: Option<u64>, reports_early: bool) -> Result<u64, Strin
             member.log.fail_sync_after(syncs);
             member.snapshots.fail_sync_after(syncs);
         }
-        match member.live(life) {
+        match member.live(run) {
             Err(_) if member.log.has_failed() || member.snapshots.has_failed() => {}
             outcome => outcome
                 .map_err(|error| format!("seed {seed}, stop {stop:?}, life {number}: {error}"))?,
@@ -353,10 +353,10 @@ fn lives(seed: u64, stop: Option<u64>, reports_early: bool) -> Result<u64, Strin
 #[test]
 fn what_was_reported_survives_a_crash_at_each_operation() {
     for seed in 0..6 {
-        let operations = lives(seed, Some(u64::MAX / 2), false).unwrap();
+        let operations = three_runs(seed, Some(u64::MAX / 2), false).unwrap();
         assert!(operations > 50, "the history is too short to mean anything");
         for stop in 0..operations {
-            lives(seed, Some(stop), false).unwrap();
+            three_runs(seed, Some(stop), false).unwrap();
         }
     }
 }
@@ -364,14 +364,14 @@ fn what_was_reported_survives_a_crash_at_each_operation() {
 #[test]
 fn what_was_reported_survives_random_crashes() {
     for seed in 1_000..2_000 {
-        lives(seed, None, false).unwrap();
+        three_runs(seed, None, false).unwrap();
     }
 }
 
 #[test]
 fn reporting_before_the_sync_is_caught() {
     let caught = (0..50)
-        .filter(|seed| lives(*seed, None, true).is_err())
+        .filter(|seed| three_runs(*seed, None, true).is_err())
         .count();
     assert!(25 < caught, "only {caught} of 50 seeds noticed");
 }
@@ -382,7 +382,7 @@ fn damage_is_refused_or_does_no_harm() {
     for seed in 0..400 {
         let mut member = Member::new(seed);
         member
-            .live(Life {
+            .live(Run {
                 writes: 25,
                 reports_early: false,
             })
@@ -416,7 +416,7 @@ fn trap_17_a_missing_segment_is_noticed() {
     for seed in 0..100 {
         let mut member = Member::new(seed);
         member
-            .live(Life {
+            .live(Run {
                 writes: 25,
                 reports_early: false,
             })
@@ -446,7 +446,7 @@ fn a_damaged_snapshot_is_refused() {
     for seed in 0..100 {
         let mut member = Member::new(seed);
         member
-            .live(Life {
+            .live(Run {
                 writes: 25,
                 reports_early: false,
             })
@@ -472,15 +472,15 @@ fn a_full_disk_loses_nothing() {
         let mut member = Member::new(seed);
         let space = 12_000 + below(&mut member.rng, 60_000);
         member.log.limit(Some(space));
-        let life = Life {
+        let run = Run {
             writes: 40,
             reports_early: false,
         };
-        let before = member.live(life).is_err() || member.possible.len() > 1;
+        let before = member.live(run).is_err() || member.possible.len() > 1;
         filled += usize::from(before);
         member.crash();
         member.log.limit(None);
-        member.live(life).unwrap();
+        member.live(run).unwrap();
         member.crash();
         member.open().unwrap();
     }

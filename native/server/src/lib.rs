@@ -12,7 +12,7 @@ mod compat;
 pub mod driver;
 #[doc(hidden)]
 pub mod internal;
-mod life;
+mod lifecycle;
 pub mod member;
 mod membership;
 pub mod migration;

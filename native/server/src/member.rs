@@ -206,7 +206,7 @@ async fn serve(
     let cluster = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        formed = peers.life().formed() => formed.map_err(|why| anyhow!(why))?,
+        formed = peers.lifecycle().formed() => formed.map_err(|why| anyhow!(why))?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
     let boot = async {
@@ -221,20 +221,21 @@ async fn serve(
         hub.set_limits(server.limits, peers.budget().enforced_share());
         reload::follow(reloadable, &hub);
         membership::watch_over(&peers, &hub);
-        peers.life().attach(hub.clone());
+        peers.lifecycle().attach(hub.clone());
         // The node must promise nothing that a restart would forget.
-        peers.life().stored().await;
+        peers.lifecycle().stored().await;
         anyhow::Ok((driver, hub))
     };
     let (driver, hub) = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        sentence = peers.life().refused() => bail!("{sentence}"),
+        sentence = peers.lifecycle().refused() => bail!("{sentence}"),
         started = boot => started?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
-    let life = peers.life().clone();
-    let has_replaced = move || life.look(|life, _| life.record().has_replaced_zookeeper());
+    let lifecycle = peers.lifecycle().clone();
+    let has_replaced =
+        move || lifecycle.look(|lifecycle, _| lifecycle.record().has_replaced_zookeeper());
     spawn_local(old_server::watch(server.data.clone(), has_replaced));
     warm_up::begin(&peers, &hub, server.ready_wait);
     spawn_local(http::config_acl::repair(hub.clone()));
@@ -289,7 +290,7 @@ fn open_directory(
 }
 
 async fn reopen_store(server: &Setup, peers: &Peers, patience: &Patience) -> anyhow::Result<Store> {
-    let (data, identity) = (server.data.clone(), peers.life().identity());
+    let (data, identity) = (server.data.clone(), peers.lifecycle().identity());
     let patience = patience.clone();
     background::run("load", move || Store::open(&data, &identity, &patience)).await?
 }
@@ -310,8 +311,10 @@ async fn start_node(
     peers: &Peers,
 ) -> anyhow::Result<(Driver<Disk, Links>, NodeHandle)> {
     let mut config = server.node.clone();
-    config.replica = peers.life().identity().replica.number();
-    config.members = peers.life().look(|life, _| life.founding_members());
+    config.replica = peers.lifecycle().identity().replica.number();
+    config.members = peers
+        .lifecycle()
+        .look(|lifecycle, _| lifecycle.founding_members());
     let mut flight_bytes = server.flight_bytes;
     peers.budget().fit(&mut config, &mut flight_bytes);
     let mut clock = Clock::start();
@@ -341,7 +344,7 @@ async fn start_node(
     spawn_local(memory::free_when_quiet(hub.clone()));
     let scrubber = Rc::new(Scrubber {
         machine,
-        life: peers.life().clone(),
+        lifecycle: peers.lifecycle().clone(),
         log,
         reported: Cell::default(),
     });
@@ -368,7 +371,7 @@ async fn drive(
         let leave = async {
             leave(&hub).await;
             // A store that is cut short is as safe as a crash.
-            let _ = timeout(FLUSH_LIMIT, peers.life().flush()).await;
+            let _ = timeout(FLUSH_LIMIT, peers.lifecycle().flush()).await;
         };
         // A second signal ends it at once.
         tokio::select! {
@@ -379,7 +382,7 @@ async fn drive(
     let refused = tokio::select! {
         biased;
         () = stopped => None,
-        sentence = peers.life().refused() => Some(sentence),
+        sentence = peers.lifecycle().refused() => Some(sentence),
         ended = &mut driving => {
             let panicked = "the driver panicked; this is a bug, please report it";
             let Err(sentence) = ended.context(panicked)?;

@@ -23,8 +23,8 @@ pub(crate) fn watch_over(peers: &Peers, hub: &NodeHandle) {
     spawn_local(health::exchange_reports(peers.clone(), hub.clone()));
     spawn_local(symptoms::keep_sampling(peers.clone(), hub.clone()));
     if peers
-        .life()
-        .look(|life, _| life.settings().auto_join.is_none())
+        .lifecycle()
+        .look(|lifecycle, _| lifecycle.settings().auto_join.is_none())
     {
         spawn_local(growth::advise_on_growth(peers.clone(), hub.clone()));
     }

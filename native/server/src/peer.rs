@@ -57,7 +57,7 @@ pub(crate) use self::wire::traffic::LinkView;
 use self::wire::traffic::Traffic;
 use crate::driver::Transport;
 use crate::driver::budget::Budget;
-use crate::life::{Importer, Life, Network};
+use crate::lifecycle::{Importer, LifecycleDriver, Network};
 use crate::net::transport::Gate;
 use crate::storage::identity::DataDir;
 use crate::storage::record::Started;
@@ -69,7 +69,7 @@ use crate::telemetry::members::ChangeLog;
 pub struct Peers(Rc<Shared>);
 
 struct Shared {
-    life: Life,
+    lifecycle: LifecycleDriver,
     /// What this member says of its addresses.
     advertised: RefCell<Advertised>,
     /// This process, as another one may claim to be the same member.
@@ -127,7 +127,7 @@ impl Peers {
         gate: Rc<Gate>,
         importer: Option<Importer>,
     ) -> Self {
-        let (settings, identity) = (started.life.settings(), &started.identity);
+        let (settings, identity) = (started.lifecycle.settings(), &started.identity);
         let known = identity.contacts.iter().chain(&settings.listed);
         let listed = |id| settings.listed.get(id).map_or("", String::as_str);
         let held = Total::default();
@@ -137,7 +137,7 @@ impl Peers {
             .collect();
         let advertised = Advertised::new(settings, identity);
         Self(Rc::new_cyclic(|network: &Weak<Shared>| Shared {
-            life: Life::new(started, data, importer, network.clone()),
+            lifecycle: LifecycleDriver::new(started, data, importer, network.clone()),
             advertised: RefCell::new(advertised),
             peers: RefCell::new(peers),
             process: RefCell::default(),
@@ -155,8 +155,8 @@ impl Peers {
     }
 
     /// The server whose connections these are.
-    pub(crate) fn life(&self) -> &Life {
-        &self.0.life
+    pub(crate) fn lifecycle(&self) -> &LifecycleDriver {
+        &self.0.lifecycle
     }
 
     /// The configuration that the node applied last.
@@ -205,7 +205,7 @@ impl Peers {
 
     /// The number of this member.
     pub(crate) fn own_id(&self) -> NodeId {
-        self.life().id()
+        self.lifecycle().id()
     }
 
     /// How connections to other members are protected.
@@ -223,7 +223,7 @@ impl Network for Shared {
         let peers = Peers(self);
         spawn_local(async move {
             let reply = peers.greet(to, &address).await;
-            peers.life().tell(Input::Reply { number, reply });
+            peers.lifecycle().tell(Input::Reply { number, reply });
         });
     }
 
@@ -264,7 +264,7 @@ impl Transport for Links {
         let plain = shared.encoded.encode(message);
         let bytes = self.compressor.compress(message, plain);
         let queued = lane.push(Data::Binary, bytes, self.peers.queue_share());
-        if !queued && let Some(hub) = shared.life.node() {
+        if !queued && let Some(hub) = shared.lifecycle.node() {
             hub.peer_lost(to);
         }
         queued

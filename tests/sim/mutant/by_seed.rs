@@ -121,7 +121,7 @@ const AMID_REFUSALS: Hunts<()> = &[
 ];
 
 #[rustfmt::skip] // One line a bug.
-const IN_A_LIFE: Hunts<Episode> = &[
+const IN_A_LIFECYCLE: Hunts<Episode> = &[
     (Flaw::MirrorSkipsCopy, Episode::Mirror, Property::MirrorHasData),
     (Flaw::OpenConnectionsIgnored, Episode::Mirror, Property::OneHistory),
     (Flaw::TakesOverAlone, Episode::Mirror, Property::AdviceWorks),
@@ -155,7 +155,7 @@ pub(super) fn must_catch(bug: Flaw) -> bool {
         || has(UNDER_LOAD, bug)
         || has(IN_SCARCITY, bug)
         || has(AMID_REFUSALS, bug)
-        || has(IN_A_LIFE, bug)
+        || has(IN_A_LIFECYCLE, bug)
 }
 
 /// Whether `OTTERKEEPER_MUTANTS` asks for this bug, if it is set.
@@ -229,8 +229,8 @@ fn refusals_catch_their_bugs() {
 }
 
 #[test]
-fn lives_catch_their_bugs() {
-    assert_caught(IN_A_LIFE, Part::Life);
+fn lifecycles_catch_their_bugs() {
+    assert_caught(IN_A_LIFECYCLE, Part::Lifecycle);
 }
 
 #[test]

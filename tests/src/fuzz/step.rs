@@ -41,7 +41,7 @@ struct Subject {
     now: Time,
     node: Node,
     disk: ModelDisk,
-    life: u8,
+    incarnation: u8,
     /// The vote after the step before, in this life.
     vote: Vote,
     commit: Index,
@@ -82,7 +82,7 @@ impl Subject {
             config,
             now,
             disk,
-            life: 0,
+            incarnation: 0,
             vote: Vote::default(),
             commit: Index(0),
             applied: Index(0),
@@ -379,9 +379,9 @@ impl Subject {
     fn reboot(&mut self, draw: &mut Draw<'_>) {
         let boot = self.disk.crash(draw.below(12).into());
         // Only a source of other numbers; its value has no meaning.
-        self.life = self.life.wrapping_add(1);
+        self.incarnation = self.incarnation.wrapping_add(1);
         let config = self.config.clone();
-        let node = Node::new(config, boot, [self.life; 32], self.now);
+        let node = Node::new(config, boot, [self.incarnation; 32], self.now);
         self.node = node.unwrap_or_else(|why| panic!("it refuses its own disk: {}", why.0));
         let view = self.node.view();
         self.vote = Vote {

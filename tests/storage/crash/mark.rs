@@ -7,10 +7,10 @@ use otterkeeper_core::base::id::{Index, Term};
 use otterkeeper_core::base::rng::Rng;
 
 use super::disk::{Disk, below};
-use super::{Life, Member, SALT, SEGMENT_BYTES, entry, segments, synced};
+use super::{Member, Run, SALT, SEGMENT_BYTES, entry, segments, synced};
 
 const MARK: &str = "synced.mark";
-const LIFE: Life = Life {
+const RUN: Run = Run {
     writes: 25,
     reports_early: false,
 };
@@ -48,7 +48,7 @@ fn assert_a_lost_end_is_refused(end: impl Fn(&mut Member)) {
     let mut refused = 0;
     for seed in 0..300 {
         let mut member = Member::new(seed);
-        member.live(LIFE).unwrap();
+        member.live(RUN).unwrap();
         end(&mut member);
         lose_the_end(&member.log, &mut member.rng);
         let before = contents(&member.log);
@@ -103,9 +103,9 @@ fn a_bad_mark_does_not_stop_the_start_and_is_replaced() {
 
     for seed in 0..120 {
         let mut member = Member::new(seed);
-        member.live(LIFE).unwrap();
+        member.live(RUN).unwrap();
         let stale = read(&member.log, MARK);
-        member.live(LIFE).unwrap();
+        member.live(RUN).unwrap();
         let disk = member.log.clone();
         match seed % 6 {
             0 => disk.remove(MARK).unwrap(),

@@ -11,7 +11,7 @@ use super::*;
 fn running(seed: u64) -> (Member, Wal<Disk>) {
     let mut member = Member::new(seed);
     member
-        .live(Life {
+        .live(Run {
             writes: 40,
             reports_early: false,
         })
@@ -130,7 +130,7 @@ fn freed_segments_may_be_missing_or_hold_anything() {
             ruined += 1;
         }
         member
-            .live(Life {
+            .live(Run {
                 writes: 40,
                 reports_early: false,
             })

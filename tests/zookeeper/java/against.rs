@@ -26,7 +26,7 @@ use self::action::Action;
 use self::compare::{DIFFERENCES, Pair, Pairing, Verdict};
 use self::side::{Received, SLOTS, Side};
 use self::stream::Stream;
-use super::servers::{Lives, ZooKeeper};
+use super::servers::{Lifetimes, ZooKeeper};
 use crate::zookeeper::answer::op;
 
 /// Numbers of requests: to a standalone ZooKeeper, to an ensemble of three, and in one stream.
@@ -57,15 +57,15 @@ fn otterkeeper_answers_as_zookeeper_does() {
         run.told = usize::MAX;
     }
     match number("OTTERKEEPER_SEED") {
-        Some(seed) if seed < ENSEMBLE_SEEDS => run.phase(1, Lives::Long, seed..=seed, 0),
-        Some(seed) if seed < SHORT_SEEDS => run.phase(3, Lives::Long, seed..=seed, 0),
-        Some(seed) if seed < reconfig::SEED => run.phase(1, Lives::Short, seed..=seed, 0),
+        Some(seed) if seed < ENSEMBLE_SEEDS => run.phase(1, Lifetimes::Long, seed..=seed, 0),
+        Some(seed) if seed < SHORT_SEEDS => run.phase(3, Lifetimes::Long, seed..=seed, 0),
+        Some(seed) if seed < reconfig::SEED => run.phase(1, Lifetimes::Short, seed..=seed, 0),
         Some(_) => run.change_members(),
         None => {
             // Each worker has servers of its own, so that one worker computes while another waits for a disk.
             let worker = |from: u64| {
                 let mut run = Run::default();
-                run.phase(1, Lives::Long, from.., alone / WORKERS);
+                run.phase(1, Lifetimes::Long, from.., alone / WORKERS);
                 run
             };
             let runs = thread::scope(|scope| {
@@ -75,8 +75,8 @@ fn otterkeeper_answers_as_zookeeper_does() {
                 workers.into_iter().map(end).collect::<Vec<_>>()
             });
             runs.into_iter().for_each(|other| run.add(other));
-            run.phase(1, Lives::Short, SHORT_SEEDS.., short);
-            run.phase(3, Lives::Long, ENSEMBLE_SEEDS.., ensemble);
+            run.phase(1, Lifetimes::Short, SHORT_SEEDS.., short);
+            run.phase(3, Lifetimes::Long, ENSEMBLE_SEEDS.., ensemble);
             run.change_members();
             let sent = deadly::create_ttl_without_time();
             println!(
@@ -124,22 +124,22 @@ impl Run {
     fn phase(
         &mut self,
         members: usize,
-        lives: Lives,
+        lifetimes: Lifetimes,
         seeds: impl Iterator<Item = u64>,
         wanted: u64,
     ) {
         const SIGN: Duration = Duration::from_secs(10);
-        let options = lives.ours();
+        let options = lifetimes.ours();
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
         let ours = Cluster::start_with(3, &options);
-        let theirs = ZooKeeper::start(members, lives);
+        let theirs = ZooKeeper::start(members, lifetimes);
         self.pairing = Pairing::default();
         let zk = (0..ours.count()).map(|at| ours.member(at).zk.clone());
         let addresses = [theirs.addresses(), zk.collect()];
         let until = self.asked() + wanted;
         let mut signed = Instant::now();
         for seed in seeds {
-            let stream = Stream::new(seed, 1 < members, lives);
+            let stream = Stream::new(seed, 1 < members, lifetimes);
             self.stream(&addresses, stream, seed);
             if until <= self.asked() || TOLD <= self.failures.len() {
                 break;

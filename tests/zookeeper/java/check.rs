@@ -5,7 +5,7 @@ use std::path::Path;
 
 use otterkeeper_tests::process::{free_ports, otterkeeper, temp_folder};
 
-use super::servers::{Lives, ZooKeeper};
+use super::servers::{Lifetimes, ZooKeeper};
 
 /// Whether the check passes with `--save`, and what it prints.
 fn check(cfg: &Path) -> (bool, String) {
@@ -21,7 +21,7 @@ fn check(cfg: &Path) -> (bool, String) {
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn a_file_that_zookeeper_does_not_run_is_refused() {
-    let zookeeper = ZooKeeper::start(2, Lives::Long);
+    let zookeeper = ZooKeeper::start(2, Lifetimes::Long);
     for member in &zookeeper.members {
         let real = member.data.join("zoo.cfg");
         let (passes, output) = check(&real);
@@ -55,7 +55,8 @@ fn the_flags_in_an_argument_file_are_saved_until_it_is_edited() {
          -Dcom.sun.management.jmxremote.authenticate=false\n"
     );
     fs::write(&options, flags).unwrap();
-    let zookeeper = ZooKeeper::start_with(1, Lives::Long, &[&format!("@{}", options.display())]);
+    let zookeeper =
+        ZooKeeper::start_with(1, Lifetimes::Long, &[&format!("@{}", options.display())]);
     let cfg = zookeeper.members[0].data.join("zoo.cfg");
     let (passes, output) = check(&cfg);
     assert!(

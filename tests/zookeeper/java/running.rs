@@ -6,7 +6,7 @@ use otterkeeper_tests::process::{Cluster, otterkeeper};
 use tokio::task::JoinSet;
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Error, Permission};
 
-use super::servers::{Lives, ZooKeeper};
+use super::servers::{Lifetimes, ZooKeeper};
 use crate::zookeeper::migration::{
     Age, SUPER_DIGEST, assert_equal, connect, read_member, read_zookeeper, runtime,
 };
@@ -88,7 +88,7 @@ pub(super) async fn fill(servers: &str, age: Age) -> Client {
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn every_znode_comes_over_and_goes_back() {
-    let mut zookeeper = ZooKeeper::start_with(3, Lives::Long, &[SNAPSHOTS]);
+    let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Long, &[SNAPSHOTS]);
     let servers = zookeeper.addresses().join(",");
     let runtime = runtime();
     let client = runtime.block_on(fill(&servers, Age::New));

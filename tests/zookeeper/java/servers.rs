@@ -51,14 +51,14 @@ const OURS: &[&str] = &[
 
 /// How long sessions and expirable znodes live.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Lives {
+pub(crate) enum Lifetimes {
     /// Longer than the test, so that no znode ends by itself.
     Long,
     /// Until a session's timeout of some seconds, or the next cleaning.
     Short,
 }
 
-impl Lives {
+impl Lifetimes {
     /// Time between two cleanings.
     const fn check_ms(self) -> u32 {
         match self {
@@ -93,18 +93,18 @@ pub(crate) struct ZooKeeper {
 }
 
 impl ZooKeeper {
-    pub(crate) fn start(members: usize, lives: Lives) -> Self {
-        Self::start_with(members, lives, &[])
+    pub(crate) fn start(members: usize, lifetimes: Lifetimes) -> Self {
+        Self::start_with(members, lifetimes, &[])
     }
 
     /// Starts servers with additional properties of Java.
-    pub(crate) fn start_with(members: usize, lives: Lives, more: &[&str]) -> Self {
-        Self::run(members, lives, (&classpath(), more), temp_folder())
+    pub(crate) fn start_with(members: usize, lifetimes: Lifetimes, more: &[&str]) -> Self {
+        Self::run(members, lifetimes, (&classpath(), more), temp_folder())
     }
 
     /// Starts a server of another version.
     pub(crate) fn start_other(classpath: &str, more: &[&str]) -> Self {
-        Self::run(1, Lives::Long, (classpath, more), temp_folder())
+        Self::run(1, Lifetimes::Long, (classpath, more), temp_folder())
     }
 
     /// Starts a server on a data directory that exists.
@@ -112,12 +112,12 @@ impl ZooKeeper {
         let folder = temp_folder();
         fs::create_dir_all(folder.path().join("1")).expect("a folder for the server");
         fs::rename(data, folder.path().join("1/data")).expect("the data can be moved");
-        Self::run(1, Lives::Long, (&classpath(), &[]), folder)
+        Self::run(1, Lifetimes::Long, (&classpath(), &[]), folder)
     }
 
     fn run(
         members: usize,
-        lives: Lives,
+        lifetimes: Lifetimes,
         (classpath, more): (&str, &[&str]),
         folder: TempDir,
     ) -> Self {
@@ -126,7 +126,7 @@ impl ZooKeeper {
         let mut lines = format!(
             "tickTime=500\ninitLimit=20\nsyncLimit=20\nminSessionTimeout={}\n\
              maxSessionTimeout={SESSION_MAX_MS}\nmaxClientCnxns=0\nreconfigEnabled=true\n",
-            lives.session_min_ms(),
+            lifetimes.session_min_ms(),
         );
         if members.len() > 1 {
             lines.extend(members.iter().map(|it| it.server_line(&it.http, &it.zk)));
@@ -136,7 +136,7 @@ impl ZooKeeper {
         for member in &mut members {
             let mut java = zookeeper::java(classpath, HEAP);
             java.args(PROPERTIES).args(more).args([
-                format!("-Dznode.container.checkIntervalMs={}", lives.check_ms()),
+                format!("-Dznode.container.checkIntervalMs={}", lifetimes.check_ms()),
                 format!("-Djava.security.auth.login.config={}", users.display()),
             ]);
             member.start(member.zookeeper(java, &lines));

@@ -16,7 +16,7 @@ use otterkeeper_tests::process::{
 use zookeeper_client::{Acls, CreateMode, Error};
 
 use super::running::{SNAPSHOTS, fill};
-use super::servers::{Lives, ZooKeeper};
+use super::servers::{Lifetimes, ZooKeeper};
 use crate::zookeeper::foreign::secured;
 use crate::zookeeper::migration::{
     Age, SUPER_DIGEST, Znodes, assert_equal, read_member, read_zookeeper, runtime,
@@ -79,7 +79,7 @@ fn start_mirror(
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn a_mirror_takes_over_without_losing_a_write() {
-    let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[SNAPSHOTS]);
+    let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Short, &[SNAPSHOTS]);
     let door = |server: String| Relay::open(&free_address(), &server, Duration::ZERO).unwrap();
     let doors: Vec<Relay> = zookeeper.addresses().into_iter().map(door).collect();
     let servers: Vec<&str> = doors.iter().map(|door| &*door.address).collect();
@@ -156,7 +156,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn doctor_says_whether_a_mirror_is_fed() {
-    let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[]);
+    let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Short, &[]);
     let doors = [free_address(), free_address(), free_address()];
     let folder = zookeeper.data(0).with_file_name("mirror");
     let (_mirror, http) = start_mirror(
@@ -179,7 +179,7 @@ fn doctor_says_whether_a_mirror_is_fed() {
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn the_ports_of_the_live_configuration_count_also_after_an_election() {
-    let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[]);
+    let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Short, &[]);
     // The file is wrong: these ports refuse connections.
     let doors = [free_address(), free_address(), free_address()];
     let doors = doors.each_ref().map(String::as_str);

@@ -8,7 +8,7 @@ pub(super) const MORE_UNIT: &str = "package(/^otterkeeper-(sim|web|web-model)$/)
 
 const SIMULATIONS: &str = "test(/^sim::/)";
 pub(super) const SWARM: &str = "test(/^sim::swarm::/)";
-pub(super) const LIVES: &str = "test(/^sim::life::/)";
+pub(super) const LIFECYCLES: &str = "test(/^sim::lifecycle::/)";
 pub(super) const STRESS: &str = "test(/^sim::(fuzzing|linear|tree_size)::/)";
 pub(super) const PLANTED: &str = "test(/^sim::mutant::by_seed::/)";
 pub(super) const SEARCH: &str = "test(/^sim::explore::/)";
@@ -49,7 +49,7 @@ pub(super) fn unit() -> String {
 
 pub(super) fn scripts() -> String {
     format!(
-        "{SIMULATIONS} - ({SWARM} | {LIVES} | {STRESS} | {PLANTED} | {SEARCH} | {INTEGRATIONS})"
+        "{SIMULATIONS} - ({SWARM} | {LIFECYCLES} | {STRESS} | {PLANTED} | {SEARCH} | {INTEGRATIONS})"
     )
 }
 

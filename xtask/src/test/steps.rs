@@ -284,7 +284,7 @@ pub(super) const STEPS: &[TestStep] = &[
         lane: Simulator,
         needs: &[],
         builds: &[Tests],
-        run: |run| run.tests(Kind::Simulation, filters::LIVES),
+        run: |run| run.tests(Kind::Simulation, filters::LIFECYCLES),
     },
     TestStep {
         name: SEEDS,

@@ -195,10 +195,10 @@ mod tests {
             }),
             ..Settings::offline(NodeId(1))
         };
-        let mut life = Lifecycle::start(settings, Intent::Serve, None, [7; 32], Time(0));
+        let mut lifetime = Lifecycle::start(settings, Intent::Serve, None, [7; 32], Time(0));
         for (ms, state) in [(999, State::Empty), (1_000, State::Filling(Origin::Swap))] {
-            life.handle(Time(0) + Span::from_ms(ms), Input::Tick, None);
-            assert_eq!(life.record.state, state, "after {ms} ms");
+            lifetime.handle(Time(0) + Span::from_ms(ms), Input::Tick, None);
+            assert_eq!(lifetime.record.state, state, "after {ms} ms");
         }
     }
 }

@@ -13,8 +13,8 @@ const OLDER: Uid = Uid(2);
 
 /// Member 1 of two founders, after these handshakes at this age of their cluster.
 fn after(greetings: &[Greeting], age_s: u64, cluster_id: Option<Uid>) -> Lifecycle {
-    after_change(greetings, age_s, |life| {
-        life.settings.cluster_id = cluster_id
+    after_change(greetings, age_s, |lifetime| {
+        lifetime.settings.cluster_id = cluster_id
     })
 }
 
@@ -56,12 +56,12 @@ fn after_change(
     });
     config.members = Configuration::new(members.collect());
     let node = Node::new(config, Boot::default(), [7; 32], now).unwrap();
-    let mut life = Lifecycle::start(settings, Intent::Serve, Some(record), [7; 32], now);
-    change(&mut life);
+    let mut lifetime = Lifecycle::start(settings, Intent::Serve, Some(record), [7; 32], now);
+    change(&mut lifetime);
     for greeting in greetings {
-        let _ = life.admit(now, greeting, None, Some(node.view()));
+        let _ = lifetime.admit(now, greeting, None, Some(node.view()));
     }
-    life
+    lifetime
 }
 
 fn member_of(id: Uid) -> Greeting {
@@ -78,8 +78,8 @@ fn member_of(id: Uid) -> Greeting {
     }
 }
 
-fn has_yielded(life: &Lifecycle) -> bool {
-    matches!(life.record.state, State::Yielded { .. })
+fn has_yielded(lifetime: &Lifecycle) -> bool {
+    matches!(lifetime.record.state, State::Yielded { .. })
 }
 
 #[test]
@@ -90,9 +90,13 @@ fn only_a_young_and_unnamed_cluster_yields_and_any_other_raises_the_alarm() {
     };
     for greetings in [[member_of(OLDER)], [relayed]] {
         for (age_s, id, yields) in [(59, None, true), (60, None, false), (1, Some(OURS), false)] {
-            let life = after(&greetings, age_s, id);
-            assert_eq!(has_yielded(&life), yields, "{age_s} s, {id:?}");
-            assert_eq!(life.rival_alarm().is_none(), yields, "{age_s} s, {id:?}");
+            let lifetime = after(&greetings, age_s, id);
+            assert_eq!(has_yielded(&lifetime), yields, "{age_s} s, {id:?}");
+            assert_eq!(
+                lifetime.rival_alarm().is_none(),
+                yields,
+                "{age_s} s, {id:?}"
+            );
         }
     }
 }
@@ -128,10 +132,10 @@ fn pings_name_only_the_replicas_of_members() {
     });
     (config.members, config.replica) = (Configuration::new(members.collect()), replica(1));
     let node = Node::new(config, Boot::default(), [7; 32], Time(0)).unwrap();
-    let mut life = after(&[], 1, None);
+    let mut lifetime = after(&[], 1, None);
     let (member, retired) = ((Mark(2), Index(5)), (Mark(9), Index(3)));
-    life.learn_acknowledged(&[member, retired, (Mark(2), Index(4))], node.view());
-    assert_eq!(life.share_acknowledged(node.view()), [member]);
+    lifetime.learn_acknowledged(&[member, retired, (Mark(2), Index(4))], node.view());
+    assert_eq!(lifetime.share_acknowledged(node.view()), [member]);
 }
 
 #[test]
@@ -153,14 +157,14 @@ fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
             address: address.into(),
             ..member_of(OURS)
         };
-        let life = after_change(&[greeting], 1, |life| {
-            life.settings.authenticates_peers = is_authenticated;
-            life.served = served;
+        let lifetime = after_change(&[greeting], 1, |lifetime| {
+            lifetime.settings.authenticates_peers = is_authenticated;
+            lifetime.served = served;
         });
         let found = [
-            life.is_old_copy(),
-            life.has_stopped,
-            life.twin_alarm().is_some(),
+            lifetime.is_old_copy(),
+            lifetime.has_stopped,
+            lifetime.twin_alarm().is_some(),
         ];
         assert_eq!(found, outcome, "{is_authenticated} {served:?} {address}");
     }
@@ -170,23 +174,26 @@ fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
 fn a_possible_clone_prefers_its_peer_list_to_an_address_from_a_greeting() {
     let config = NodeConfig::new(NodeId(1), vec![NodeId(1), NodeId(2)]);
     let node = Node::new(config, Boot::default(), [7; 32], Time(0)).unwrap();
-    let mut life = after(&[], 1, None);
-    life.settings.listed.insert(NodeId(2), "listed:1".into());
+    let mut lifetime = after(&[], 1, None);
+    lifetime
+        .settings
+        .listed
+        .insert(NodeId(2), "listed:1".into());
     for (has_moved, expected) in [
         (None, "listed:1"),
         (Some(true), "listed:1"),
         (Some(false), "heard:1"),
     ] {
-        life.has_moved = has_moved;
-        let dialled = life.address_to_dial(NodeId(2), "heard:1".into(), Some(node.view()));
+        lifetime.has_moved = has_moved;
+        let dialled = lifetime.address_to_dial(NodeId(2), "heard:1".into(), Some(node.view()));
         assert_eq!(dialled, expected);
     }
 }
 
 #[test]
 fn both_sides_of_a_recovery_advise_keeping_the_recovered_cluster() {
-    let recovered = after_change(&[member_of(OLDER)], 100, |life| {
-        life.amend(Output::Store, |own| own.supersedes = vec![OLDER]);
+    let recovered = after_change(&[member_of(OLDER)], 100, |lifetime| {
+        lifetime.amend(Output::Store, |own| own.supersedes = vec![OLDER]);
     });
     let alarm = recovered.rival_alarm().unwrap();
     assert!(alarm.ends_with(&keep_successor(OURS, OLDER)), "{alarm}");
@@ -210,11 +217,11 @@ fn a_proven_twin_stays_out_when_its_original_is_gone() {
             address: address.into(),
             ..member_of(OURS)
         }];
-        let life = after_change(&twin, 1, |life| {
-            life.note_twin(&twin[0], "a twin");
-            life.now += Span::from_ms(overlap_s * 1_000);
-            life.note_twin(&twin[0], "a twin");
+        let lifetime = after_change(&twin, 1, |lifetime| {
+            lifetime.note_twin(&twin[0], "a twin");
+            lifetime.now += Span::from_ms(overlap_s * 1_000);
+            lifetime.note_twin(&twin[0], "a twin");
         });
-        assert_eq!(life.twin_alarm().is_some(), stays_out, "{address}");
+        assert_eq!(lifetime.twin_alarm().is_some(), stays_out, "{address}");
     }
 }

@@ -147,9 +147,9 @@ impl Sessions {
             .revoked
             .iter()
             .fold(self.sum(), |sum, id| hash::of_words(&[sum, id.0]));
-        self.incarnations
-            .iter()
-            .fold(sum, |digest, &life| hash::of_words(&words(digest, life)))
+        self.incarnations.iter().fold(sum, |digest, &lifetime| {
+            hash::of_words(&words(digest, lifetime))
+        })
     }
 
     /// The sum of the hashes of all sessions as they are.

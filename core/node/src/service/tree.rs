@@ -28,7 +28,7 @@ mod tests;
 mod znode;
 mod znodes;
 
-pub(crate) use record::{Facts, Life, Owned, Record};
+pub(crate) use record::{Facts, Lifetime, Owned, Record};
 pub use znode::Znode;
 pub(crate) use znodes::Place;
 use znodes::Znodes;
@@ -481,10 +481,10 @@ impl Tree {
     }
 
     pub(crate) fn index_by_owner(&mut self, record: Record<&[u8]>, facts: &Facts) {
-        if let Some(list) = self.list(facts.life()) {
+        if let Some(list) = self.list(facts.lifetime()) {
             list.insert(Owned::new(facts.owner, record.path()));
             self.index_bytes += PER_INDEX_ENTRY + record.path().len() as u64;
-            self.expirables_added += u64::from(!matches!(facts.life(), Life::Ephemeral(_)));
+            self.expirables_added += u64::from(!matches!(facts.lifetime(), Lifetime::Ephemeral(_)));
         }
     }
 
@@ -495,7 +495,7 @@ impl Tree {
         let (facts, data) = znode.open();
         let data_len = length(data);
         self.znodes.remove(place, data_len);
-        if let Some(list) = self.list(facts.life()) {
+        if let Some(list) = self.list(facts.lifetime()) {
             list.remove(key_at(facts.owner.0, path));
             self.index_bytes = self
                 .index_bytes
@@ -509,11 +509,11 @@ impl Tree {
         })
     }
 
-    const fn list(&mut self, life: Life) -> Option<&mut Map<Owned>> {
-        match life {
-            Life::Persistent => None,
-            Life::Ephemeral(_) => Some(&mut self.ephemerals),
-            Life::Container | Life::Ttl(_) => Some(&mut self.expirables),
+    const fn list(&mut self, lifetime: Lifetime) -> Option<&mut Map<Owned>> {
+        match lifetime {
+            Lifetime::Persistent => None,
+            Lifetime::Ephemeral(_) => Some(&mut self.ephemerals),
+            Lifetime::Container | Lifetime::Ttl(_) => Some(&mut self.expirables),
         }
     }
 

@@ -2,7 +2,7 @@
 //! safety phase runs them under load, with some well-timed ones (`ambush`). Then everything is
 //! healed, and the cluster must work again (`heal`). Half of the seeds end with an `ordeal`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
-//! quarter follow one from empty disks on (`life`). Some run one short of memory or disk space
+//! quarter follow one from empty disks on (`lifecycle`). Some run one short of memory or disk space
 //! (`scarcity`), one whose clients use the whole API (`api`), one that changes its leader or its
 //! members on `slow_disks`, or one with leader `priorities`. `reached` counts the situations that
 //! came up.
@@ -13,7 +13,7 @@ mod arrivals;
 mod heal;
 #[doc(hidden)]
 pub mod internal;
-mod life;
+mod lifecycle;
 mod load;
 mod ordeal;
 mod phase;
@@ -30,7 +30,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub use self::heal::{LIVENESS, recover};
-pub use self::life::{LifeOutcome, simulate_life};
+pub use self::lifecycle::{LifeOutcome, simulate_life};
 pub use self::plan::{Profile, plan_seed};
 pub use self::reached::Reached;
 
@@ -41,7 +41,7 @@ use otterkeeper_node::internal::InputKinds;
 
 use self::ambush::Ambush;
 use self::heal::heal;
-use self::life::{Episode, simulate_episode};
+use self::lifecycle::{Episode, simulate_episode};
 use self::ordeal::{Ordeal, OrdealKind};
 use self::reached::count;
 use super::hash::mix;
@@ -249,19 +249,19 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         gathered.last.clear();
         failure = api::run(seed, (&mut plan, &mut sent), &mut hard_paths);
     }
-    let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
+    let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_lifecycle);
     if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
         gathered.last.clear();
         // In a whole life, only a rare sequence of events makes a cluster yield to an older one.
-        let life = if Rng::stream(seed, 24).chance(100) {
+        let lifecycle = if Rng::stream(seed, 24).chance(100) {
             let episode = Episode::LostFounder(Span::from_ms(6_000));
             simulate_episode(seed, episode, sim.flaw)
         } else {
             simulate_life(seed, sim.flaw)
         };
-        plan += &format!(", then a new cluster{}", life.plan);
-        sent.add(life.sent);
-        failure = life.failure;
+        plan += &format!(", then a new cluster{}", lifecycle.plan);
+        sent.add(lifecycle.sent);
+        failure = lifecycle.failure;
     }
     let floods = options.profile == Profile::Mixed && sim.flaw.is_none();
     if failure.is_none() && floods && options.checks && Rng::stream(seed, 42).chance(100) {
@@ -301,7 +301,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
 }
 
 /// Whether a flaw shows only in a whole life.
-fn needs_life(flaw: Flaw) -> bool {
+fn needs_lifecycle(flaw: Flaw) -> bool {
     (Flaw::MirrorSkipsCopy..=Flaw::OldCopyAdmitted).contains(&flaw)
         || flaw == Flaw::SoleVoterNotMarked
 }

@@ -85,7 +85,7 @@ pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
         let now_ms = ms_since_1970(SystemTime::now());
         figures
             .borrow_mut()
-            .sample(peers.life().node().as_ref(), now_ms);
+            .sample(peers.lifecycle().node().as_ref(), now_ms);
     }
 }
 
@@ -102,7 +102,7 @@ async fn answer(
         Ok(Question::Plain(filter)) => clients::own_plain(&peers, filter).await,
         Ok(Question::Watches(filter)) => clients::own_watches(&peers, filter).await,
         Ok(Question::Transfer(to)) => {
-            let Some(node) = peers.life().node() else {
+            let Some(node) = peers.lifecycle().node() else {
                 return Value::Null;
             };
             let to = to.map(NodeId::of_server);
@@ -113,9 +113,16 @@ async fn answer(
             let report = ask(&peers, NodeId::of_server(id), &Question::Report).await;
             report.unwrap_or_default()
         }
-        Ok(Question::Top(limit)) => json!(peers.life().node().map(|node| top::own(&node, limit))),
+        Ok(Question::Top(limit)) => {
+            json!(peers.lifecycle().node().map(|node| top::own(&node, limit)))
+        }
         Ok(Question::Disconnect(query)) => {
-            json!(peers.life().node().map(|node| shed_clients(&node, query)))
+            json!(
+                peers
+                    .lifecycle()
+                    .node()
+                    .map(|node| shed_clients(&node, query))
+            )
         }
         // It is of a later version.
         Err(_) => Value::Null,

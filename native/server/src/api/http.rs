@@ -167,7 +167,7 @@ async fn metrics(
     // Only the leader surveys the cluster, or each scrape would ask every pair of members.
     let leads = site.get(|site| {
         site.peers
-            .life()
+            .lifecycle()
             .with_view(|view| view.leader() == Some(view.id()))
     });
     let tolerance = match leads.await {

@@ -31,18 +31,22 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
         warnings.extend(damage.warning().map(of_kind(kind)));
     }
     let budget = peers.budget();
-    peers.life().look(|life, node| {
+    peers.lifecycle().look(|lifecycle, node| {
         warnings.extend(node.and_then(|node| memory::warning(budget, node)));
         let distance = node.and_then(|node| membership::distance_warning(peers, node));
         warnings.extend(distance.map(of_kind("distance")));
-        warnings.extend(life.twin_alarm().map(of_kind("twin")));
-        let risk = node.and_then(|node| life.founding_risk(node));
+        warnings.extend(lifecycle.twin_alarm().map(of_kind("twin")));
+        let risk = node.and_then(|node| lifecycle.founding_risk(node));
         warnings.extend(risk.map(of_kind(Warning::COULD_FOUND_RIVAL)));
-        warnings.extend(life.rival_alarm().map(of_kind(Warning::RIVAL_CLUSTER)));
-        warnings.extend(life.late_write_alarm().map(of_kind(Warning::LATE_WRITE)));
+        warnings.extend(lifecycle.rival_alarm().map(of_kind(Warning::RIVAL_CLUSTER)));
+        warnings.extend(
+            lifecycle
+                .late_write_alarm()
+                .map(of_kind(Warning::LATE_WRITE)),
+        );
     });
     // The leader speaks for all members, but a server with the leader's own number greets only the others.
-    let leader = peers.life().with_view(|view| view.leader()).flatten();
+    let leader = peers.lifecycle().with_view(|view| view.leader()).flatten();
     let mut applicants = membership::applicants(peers);
     applicants.retain(|it| [Some(peers.own_id()), Some(it.member.id)].contains(&leader));
     let advice = applicants.iter().map(|it| membership::advice_on(peers, it));

@@ -38,7 +38,7 @@ impl Peers {
             .and_then(|record| Ok((Some(record), random()?)));
         let failure = read.as_ref().err().map(ToString::to_string);
         let (record, entropy) = read.unwrap_or_default();
-        let life = Lifecycle::start(
+        let lifecycle = Lifecycle::start(
             settings,
             Intent::Serve,
             record,
@@ -47,7 +47,7 @@ impl Peers {
         );
         let peers = Self::of(
             Started {
-                life,
+                lifecycle,
                 identity,
                 fill: None,
             },
@@ -56,7 +56,7 @@ impl Peers {
             None,
         );
         if let Some(sentence) = failure {
-            peers.life().stop(sentence);
+            peers.lifecycle().stop(sentence);
         }
         peers
     }
@@ -64,7 +64,7 @@ impl Peers {
     /// Sets the node that receives the messages.
     pub fn attach(&self, hub: NodeHandle) {
         membership::watch_over(self, &hub);
-        self.life().attach(hub);
+        self.lifecycle().attach(hub);
     }
 
     /// Waits until this server belongs to a cluster.
@@ -72,30 +72,30 @@ impl Peers {
     /// # Errors
     /// If its identity cannot be stored, or it must not join its cluster.
     pub async fn formed(&self) -> Result<Cluster, String> {
-        self.life().formed().await
+        self.lifecycle().formed().await
     }
 
     /// Waits until the cluster refuses this member, and returns the reason.
     pub async fn refused(&self) -> String {
-        self.life().refused().await
+        self.lifecycle().refused().await
     }
 
     /// The ID of the cluster that this member belongs to.
     #[must_use]
     pub fn cluster(&self) -> Option<String> {
-        self.life().cluster()
+        self.lifecycle().cluster()
     }
 
     /// What this server waits for before it belongs to a cluster, or before its cluster serves.
     #[must_use]
     pub fn waits_for(&self) -> Option<String> {
-        self.life().waits_for()
+        self.lifecycle().waits_for()
     }
 
     /// Whether this member waits to be added to a cluster.
     #[must_use]
     pub fn is_joining(&self) -> bool {
-        self.life().is_joining()
+        self.lifecycle().is_joining()
     }
 
     /// Checks that this member reaches a majority of the voters in `target`.

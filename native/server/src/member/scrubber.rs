@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::facts::Machine;
 use crate::driver::disk::LogInspector;
-use crate::life::Life;
+use crate::lifecycle::LifecycleDriver;
 use crate::os::background;
 use crate::storage::files::create_folders;
 use crate::storage::scrub::{self, DamagedSegment};
@@ -25,7 +25,7 @@ const WATCH_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct Scrubber {
     pub(super) machine: Rc<Machine>,
-    pub(super) life: Life,
+    pub(super) lifecycle: LifecycleDriver,
     pub(super) log: LogInspector,
     pub(super) reported: Cell<node::Damage>,
 }
@@ -46,7 +46,7 @@ impl Scrubber {
         loop {
             sleep(pause).await;
             if self.has_directory().await {
-                self.life.mend_files().await;
+                self.lifecycle.mend_files().await;
                 self.check_log(pause).await;
                 self.check_snapshot().await;
             }
@@ -65,7 +65,7 @@ impl Scrubber {
     }
 
     async fn has_directory(&self) -> bool {
-        if let Some(is_in_place) = self.life.has_directory().await {
+        if let Some(is_in_place) = self.lifecycle.has_directory().await {
             let path = self.machine.data.display();
             let sentence = || format!("the data directory {path} is gone");
             Damage::Directory.set((!is_in_place).then(sentence));

@@ -11,7 +11,7 @@ use otterkeeper_node::lifecycle::{Intent, Logins, Report, Settings, ZooKeeperFil
 use otterkeeper_node::node::Inheritance;
 
 use super::{check, import_once, stray_data};
-use crate::life::Importer;
+use crate::lifecycle::Importer;
 use crate::migration::local_files::{Directories, Survey};
 use crate::os::unreadable;
 use crate::peer::own_address;

@@ -15,7 +15,7 @@ fn still_runs(id: NodeId) -> String {
 
 /// The servers that wait, in the order of their numbers.
 pub(crate) fn applicants(peers: &Peers) -> Vec<Applicant> {
-    peers.life().look(Lifecycle::applicants)
+    peers.lifecycle().look(Lifecycle::applicants)
 }
 
 /// HOST:PORT at which `otterkeeper cluster` reaches this member.

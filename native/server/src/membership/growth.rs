@@ -21,7 +21,11 @@ pub(super) async fn advise_on_growth(peers: Peers, hub: NodeHandle) {
         let is_settled = hub.with_view(|view| {
             view.outage().is_none() && view.machine().members().pending().is_none()
         });
-        if !is_settled || peers.life().look(|life, _| life.is_provisional()) {
+        if !is_settled
+            || peers
+                .lifecycle()
+                .look(|lifecycle, _| lifecycle.is_provisional())
+        {
             continue;
         }
         if !core::mem::replace(&mut has_compared, true) {
@@ -34,7 +38,9 @@ pub(super) async fn advise_on_growth(peers: Peers, hub: NodeHandle) {
 }
 
 fn compare_peer_list(peers: &Peers) {
-    let listed = &peers.life().look(|life, _| life.settings().listed.clone());
+    let listed = &peers
+        .lifecycle()
+        .look(|lifecycle, _| lifecycle.settings().listed.clone());
     let members = peers.members();
     // A server without a peer list has only itself in it.
     if listed.len() == 1 || members.members().is_empty() {

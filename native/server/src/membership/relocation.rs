@@ -69,9 +69,9 @@ async fn moved(peers: &Peers, member: &Member) -> Option<Member> {
     if member.id != peers.own_id() && replica != Some(member.replica) {
         return None; // What an absent member said may be old.
     }
-    let is_replaced = peers
-        .life()
-        .look(|life, _| life.replacement(member.id, &member.address) == Some(&advertised.address));
+    let is_replaced = peers.lifecycle().look(|lifecycle, _| {
+        lifecycle.replacement(member.id, &member.address) == Some(&advertised.address)
+    });
     let mut known = vec![advertised.address, dialled, listed];
     known.retain(|address| !address.is_empty() && *address != member.address);
     let mut address = String::new();

@@ -29,8 +29,8 @@ pub(super) struct Feed {
 
 pub(super) fn task_of(peers: &Peers) -> Task {
     peers
-        .life()
-        .look(|life, node| node.map_or(Task::Wait, |node| life.task(node)))
+        .lifecycle()
+        .look(|lifecycle, node| node.map_or(Task::Wait, |node| lifecycle.task(node)))
 }
 
 fn stopping<T>(_: T) -> io::Error {
@@ -44,7 +44,7 @@ impl Feed {
         spawn_local(async move {
             while let Some(job) = queue.recv().await {
                 // The mirror must not act on a stage that is not durable.
-                peers.life().stored().await;
+                peers.lifecycle().stored().await;
                 job(&peers);
             }
         });
@@ -70,14 +70,14 @@ impl Feed {
 
     /// Tells the lifecycle, and returns the next task.
     pub(super) fn observe(&self, observation: Observation) -> io::Result<Task> {
-        self.ask(|peers| peers.life().tell(Input::ZooKeeper(observation)))?;
+        self.ask(|peers| peers.lifecycle().tell(Input::ZooKeeper(observation)))?;
         self.ask(task_of)
     }
 
     pub(super) fn state(&self) -> io::Result<(Index, Machine)> {
         let state = self.ask(|peers| {
             peers
-                .life()
+                .lifecycle()
                 .with_view(|view| (view.applied(), view.machine().clone()))
         })?;
         state.ok_or_else(|| stopping(()))
@@ -86,7 +86,7 @@ impl Feed {
     fn submit(&self, request: Mirror) -> io::Result<Result<(), String>> {
         let (sender, outcome) = mpsc::channel();
         self.ask(|peers| {
-            if let Some(hub) = peers.life().node() {
+            if let Some(hub) = peers.lifecycle().node() {
                 spawn_local(async move { sender.send(hub.admin(Admin::Mirror(request)).await) });
             }
         })?;

@@ -100,12 +100,12 @@ impl Follower {
         });
         while !matches!(task_of(peers), Task::Watch(_) | Task::Stop) {
             if is_ordered.swap(false, Ordering::Relaxed) {
-                peers.life().tell(Input::Wish(Wish::Ordered));
+                peers.lifecycle().tell(Input::Wish(Wish::Ordered));
             }
             tokio::time::sleep(POLL).await;
-            peers.life().stored().await;
+            peers.lifecycle().stored().await;
         }
-        if peers.life().take_over().is_none() {
+        if peers.lifecycle().take_over().is_none() {
             tracing::warn!(
                 "not following ZooKeeper: this cluster has taken over, or was imported or restored, \
                  and serves its own data. Start it with `otterkeeper serve`, or mirror into an empty \
@@ -142,7 +142,11 @@ impl Follower {
     fn report_trouble(&mut self, why: String, feed: &Feed) -> io::Result<()> {
         say(&why)?;
         let mut survey = None;
-        if feed.ask(|peers| peers.life().look(|life, _| life.wants_take_over()))? {
+        if feed.ask(|peers| {
+            peers
+                .lifecycle()
+                .look(|lifecycle, _| lifecycle.wants_take_over())
+        })? {
             if self.mirror.tree.zxid() == 0 && self.remains.is_none() {
                 self.remains = Some(Tree::of_mirror(&feed.state()?.1));
             }
@@ -156,7 +160,7 @@ impl Follower {
     }
 
     fn switch(&mut self, feed: &mut Feed) -> io::Result<()> {
-        feed.ask(|peers| peers.life().note_switch(None))?;
+        feed.ask(|peers| peers.lifecycle().note_switch(None))?;
         // The tree stops being a true copy here, so another attempt must not use it.
         let own = core::mem::replace(&mut self.mirror.tree, Tree::new());
         let tree = &mut self.remains.take().unwrap_or(own);
@@ -180,8 +184,8 @@ impl Follower {
             gap_ms: last_open.map(|at| at.elapsed().as_millis() as u64),
         };
         feed.ask(|peers| {
-            peers.life().note_switch(Some(done));
-            peers.life().tell(Input::Tick);
+            peers.lifecycle().note_switch(Some(done));
+            peers.lifecycle().tell(Input::Tick);
         })?;
         let extent = if self.mirror.leads_to.is_some() {
             "fully synced"
@@ -233,11 +237,11 @@ impl Progress {
     /// Tests the ports if that is due.
     fn survey(&mut self, mirror: &Mirror, tree: &Tree, feed: &Feed) -> io::Result<Option<Survey>> {
         let (task, is_wanted, seen) = feed.ask(|peers| {
-            peers.life().look(|life, _| {
-                let seen = life.record().mirror().map(|it| it.ports.clone());
+            peers.lifecycle().look(|lifecycle, _| {
+                let seen = lifecycle.record().mirror().map(|it| it.ports.clone());
                 (
                     task_of(peers),
-                    life.wants_take_over(),
+                    lifecycle.wants_take_over(),
                     seen.unwrap_or_default(),
                 )
             })
@@ -265,12 +269,13 @@ impl Progress {
             is_first: mirror.signs == 1,
             survey: self.survey(mirror, &mirror.tree, feed)?,
         })?;
-        let obstacles = feed.ask(|peers| peers.life().take_over().unwrap_or_default().obstacles)?;
+        let obstacles =
+            feed.ask(|peers| peers.lifecycle().take_over().unwrap_or_default().obstacles)?;
         if obstacles != self.obstacles || is_due(self.told, PERIOD) {
             report(mirror, server, &obstacles)?;
             let memory = feed.ask(|peers| {
                 peers
-                    .life()
+                    .lifecycle()
                     .with_view(|view| memory::usage(peers.budget(), view))
             })?;
             if let Some(warning) = memory.as_ref().and_then(budget::mirror_excess) {

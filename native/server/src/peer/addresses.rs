@@ -134,6 +134,6 @@ impl Peers {
         if configured != advertised.clients && advertised.has_new_clients {
             return;
         }
-        advertised.has_new_clients &= !self.life().remember_clients(&advertised.clients);
+        advertised.has_new_clients &= !self.lifecycle().remember_clients(&advertised.clients);
     }
 }

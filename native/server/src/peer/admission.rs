@@ -19,8 +19,10 @@ impl Peers {
         lane: LaneKind,
         proof: SecretProof,
     ) -> Hello {
-        self.life().stored().await;
-        let mut greeting = self.life().look(|life, node| life.greeting(to, via, node));
+        self.lifecycle().stored().await;
+        let mut greeting = self
+            .lifecycle()
+            .look(|lifecycle, node| lifecycle.greeting(to, via, node));
         greeting.process.clone_from(&self.0.process.borrow());
         Hello {
             version: VERSION,
@@ -37,17 +39,17 @@ impl Peers {
     /// has learnt from it is durable.
     pub(super) async fn check(&self, hello: &Hello) -> Result<(), Refusal> {
         loop {
-            self.life().stored().await;
+            self.lifecycle().stored().await;
             let connected = self.peer(hello.from).and_then(|peer| peer.connected());
-            let verdict = self
-                .life()
-                .update(|life, now, node| life.admit(now, hello, connected.as_ref(), node));
-            if !self.life().is_storing() {
+            let verdict = self.lifecycle().update(|lifecycle, now, node| {
+                lifecycle.admit(now, hello, connected.as_ref(), node)
+            });
+            if !self.lifecycle().is_storing() {
                 return verdict;
             }
-            self.life().stored().await;
+            self.lifecycle().stored().await;
             // A running node may have removed the peer meanwhile, so it is asked again.
-            if verdict.is_err() || self.life().node().is_none() {
+            if verdict.is_err() || self.lifecycle().node().is_none() {
                 return verdict;
             }
         }

@@ -58,19 +58,20 @@ impl Peers {
         let Hello {
             greeting, budget, ..
         } = reply.map_err(|why| why.explain(address))?;
-        self.life().look(|life, node| life.vet(&greeting, node))?;
+        self.lifecycle()
+            .look(|lifecycle, node| lifecycle.vet(&greeting, node))?;
         let member = Member {
             node: id,
             replica: greeting.replica.number().into(),
             clients: greeting.clients,
         };
-        Ok((member, self.life().effective(budget).enforced_share()))
+        Ok((member, self.lifecycle().effective(budget).enforced_share()))
     }
 
     /// Exchanges handshakes with the server at `address`, which must be member `id`.
     pub(crate) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
         // Outside the time limit, or a slow disk here would look like a silent peer.
-        self.life().stored().await;
+        self.lifecycle().stored().await;
         Ok(self.exchange_hellos(id, address).await?.greeting)
     }
 

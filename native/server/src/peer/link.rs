@@ -52,7 +52,7 @@ impl Peers {
                 self.dial_peer(*id, peer);
             }
         }
-        spawn_local(self.life().clone().keep_ticking());
+        spawn_local(self.lifecycle().clone().keep_ticking());
     }
 
     pub(super) fn dial_peer(&self, id: NodeId, peer: &Rc<Peer>) {
@@ -95,8 +95,8 @@ impl Peers {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
                 let greeted = Input::Greeted(hello.greeting.clone());
-                let told = timeout(HANDSHAKE_LIMIT, self.life().tell_and_wait(greeted)).await;
-                if told.is_err() || self.life().is_stopping() {
+                let told = timeout(HANDSHAKE_LIMIT, self.lifecycle().tell_and_wait(greeted)).await;
+                if told.is_err() || self.lifecycle().is_stopping() {
                     return;
                 }
                 let answer = self.hello(hello.from, "", hello.lane, proof).await;
@@ -121,7 +121,7 @@ impl Peers {
                 // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
                 // learn of it.
                 let peer_was_empty = hello.cluster.is_none();
-                let stale = we_were_empty && peer_was_empty && self.life().cluster().is_some();
+                let stale = we_were_empty && peer_was_empty && self.lifecycle().cluster().is_some();
                 if sent.is_some() && !stale {
                     self.carry(&hello, socket).await;
                 }
@@ -161,26 +161,27 @@ impl Peers {
 
     fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
         let sentence = format!("refused member {peer}: {sentence}");
-        match self.life().is_joining() {
+        match self.lifecycle().is_joining() {
             true => tracing::debug!("{sentence}"),
             false => self.0.warnings.warn(&sentence),
         }
     }
 
     fn next_address(&self, to: NodeId, peer: &Peer, failures: usize) -> String {
-        self.life()
-            .look(|life, node| life.address_to_dial(to, peer.address_to_dial(failures), node))
+        self.lifecycle().look(|lifecycle, node| {
+            lifecycle.address_to_dial(to, peer.address_to_dial(failures), node)
+        })
     }
 
     async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
         let (mut pause, mut failures) = (BACK_OFF.0, 0);
         while !peer.gone.get() {
-            self.life().stored().await;
+            self.lifecycle().stored().await;
             self.started().await;
             let address = self.next_address(to, &peer, failures);
             if self
-                .life()
-                .look(|life, node| life.holds_back_from(to, node))
+                .lifecycle()
+                .look(|lifecycle, node| lifecycle.holds_back_from(to, node))
             {
                 sleep(BACK_OFF.0).await;
                 continue;
@@ -211,8 +212,8 @@ impl Peers {
             let is_silent = !now.up.get() && now.link.get() == before;
             if !is_silent
                 || self
-                    .life()
-                    .look(|life, _| life.cluster().is_none() || life.is_old_copy())
+                    .lifecycle()
+                    .look(|lifecycle, _| lifecycle.cluster().is_none() || lifecycle.is_old_copy())
             {
                 continue;
             }
@@ -273,7 +274,7 @@ impl Peers {
             }
             // A refusal proves nothing about its sender, so none stops this member.
             Handshake::Refused { sentence, .. } => {
-                match self.life().is_joining() {
+                match self.lifecycle().is_joining() {
                     true => tracing::debug!(peer = %to, "refused by the peer: {sentence}"),
                     false => self
                         .0
@@ -335,7 +336,8 @@ impl Peers {
     /// process, and its log decides which peers are accepted.
     async fn started(&self) {
         let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;
-        let is_waiting = || self.life().cluster().is_some() && self.life().node().is_none();
+        let is_waiting =
+            || self.lifecycle().cluster().is_some() && self.lifecycle().node().is_none();
         while is_waiting() && tokio::time::Instant::now() < until {
             sleep(START_POLL).await;
         }
@@ -343,7 +345,7 @@ impl Peers {
 
     /// Carries messages both ways until the connection breaks or another one replaces it.
     async fn carry<S: AsyncRead + AsyncWrite + Unpin>(&self, hello: &Hello, socket: Socket<S>) {
-        if self.life().is_storing() {
+        if self.lifecycle().is_storing() {
             // The node must learn the peer's promise before its first message. The peer redials.
             return;
         }
@@ -364,7 +366,7 @@ impl Peers {
         peer.questions.are_answered.set(hello.answers);
         let is_control = matches!(hello.lane, LaneKind::Control);
         if is_control {
-            self.life().tell(Input::Linked {
+            self.lifecycle().tell(Input::Linked {
                 peer: from,
                 promise: hello.promise,
             });
@@ -378,7 +380,7 @@ impl Peers {
             LaneKind::Bulk => Bytes::new(),
         };
         // Closing the link to a leader that is busy with a large entry would cause an election.
-        let stall = || match self.life().node() {
+        let stall = || match self.lifecycle().node() {
             Some(hub) => Duration::from_micros(hub.with_view(|view| view.expected_stall()).0),
             None => Duration::ZERO,
         };
@@ -396,9 +398,9 @@ impl Peers {
             peer.questions.drop_all();
         }
         if is_control && !lane.up.get() {
-            self.life().tell(Input::Unlinked(from));
+            self.lifecycle().tell(Input::Unlinked(from));
         }
-        if let Some(hub) = self.life().node() {
+        if let Some(hub) = self.lifecycle().node() {
             hub.peer_lost(from);
         }
     }
@@ -420,7 +422,7 @@ impl Peers {
             match frame {
                 Frame::Binary(bytes) => match decode(bytes) {
                     Ok(message) => {
-                        if let Some(hub) = self.life().node() {
+                        if let Some(hub) = self.lifecycle().node() {
                             hub.receive(from, message);
                         }
                     }

@@ -179,7 +179,7 @@ impl Peers {
             }
             Ok(Words::Suspicion(it)) => peer.suspicion.set(Some((it, Instant::now()))),
             Ok(Words::Candidacy(candidacy)) => {
-                if let Some(node) = self.life().node() {
+                if let Some(node) = self.lifecycle().node() {
                     node.hear(NodeInput::Candidacy { from, candidacy });
                 }
             }

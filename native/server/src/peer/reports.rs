@@ -56,25 +56,25 @@ impl Peers {
     }
 
     pub(crate) fn budget(&self) -> Budget {
-        self.life().effective(self.0.budget.get())
+        self.lifecycle().effective(self.0.budget.get())
     }
 
     /// The enforced share of the budget in a peer's last handshake.
     pub(crate) fn memory_share_of(&self, id: NodeId) -> Option<u64> {
-        self.life()
+        self.lifecycle()
             .effective(self.peer(id)?.budget.get())
             .enforced_share()
     }
 
     /// What this member tells its peers.
     pub(super) fn pulse(&self) -> Option<Pulse> {
-        let hub = self.life().node()?;
+        let hub = self.lifecycle().node()?;
         Some(Pulse {
             now: hub.now(),
             lacks_room: hub.with_view(|view| verdicts(view).lacks_room),
             acknowledged: self
-                .life()
-                .update(|life, _, node| Some(life.share_acknowledged(node?)))?,
+                .lifecycle()
+                .update(|lifecycle, _, node| Some(lifecycle.share_acknowledged(node?)))?,
         })
     }
 
@@ -82,13 +82,13 @@ impl Peers {
     pub(super) fn felt(&self, from: NodeId, pulse: &Pulse) {
         let Some(peer) = self.peer(from) else { return };
         peer.lacks_room.set(pulse.lacks_room);
-        if let Some(hub) = self.life().node() {
+        if let Some(hub) = self.lifecycle().node() {
             let own = hub.now();
             peer.clock.set(Some(
                 pulse.now.0.cast_signed().wrapping_sub(own.0.cast_signed()),
             ));
-            self.life().update(|life, _, node| {
-                node.map(|it| life.learn_acknowledged(&pulse.acknowledged, it))
+            self.lifecycle().update(|lifecycle, _, node| {
+                node.map(|it| lifecycle.learn_acknowledged(&pulse.acknowledged, it))
             });
         }
     }

@@ -93,7 +93,7 @@ fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
         let is_noted = async {
             while all[..2]
                 .iter()
-                .any(|peers| peers.life().look(Lifecycle::applicants).is_empty())
+                .any(|peers| peers.lifecycle().look(Lifecycle::applicants).is_empty())
             {
                 sleep(Duration::from_millis(5)).await;
             }

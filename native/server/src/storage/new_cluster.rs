@@ -91,10 +91,13 @@ fn run(
     let state = fill(&started.identity, level)?;
     let is_mirror = state.is_mirror();
     started
-        .life
+        .lifecycle
         .handle(Clock::start().now(), Input::Filled { is_mirror }, None);
     data.carry_out(&mut started)?;
-    Ok((started.life.cluster().context("it has no cluster")?, state))
+    Ok((
+        started.lifecycle.cluster().context("it has no cluster")?,
+        state,
+    ))
 }
 
 /// Writes the first snapshot and the log. The addresses are those for members and for clients.

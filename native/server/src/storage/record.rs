@@ -148,14 +148,14 @@ pub(crate) fn would_fill(
     intent: &Intent,
     record: Option<Record>,
 ) -> io::Result<bool> {
-    let mut life = Lifecycle::start(
+    let mut lifecycle = Lifecycle::start(
         settings.clone(),
         intent.clone(),
         record,
         [0; 32],
         Clock::start().now(),
     );
-    while let Some(output) = life.next_output() {
+    while let Some(output) = lifecycle.next_output() {
         match output {
             Output::Stop(why) => return Err(io::Error::other(why)),
             Output::Fill { .. } => return Ok(true),
@@ -167,7 +167,7 @@ pub(crate) fn would_fill(
 
 /// A command that has started in a data directory.
 pub(crate) struct Started {
-    pub(crate) life: Lifecycle,
+    pub(crate) lifecycle: Lifecycle,
     pub(crate) identity: Identity,
     /// The feature level at which to fill the directory, if that is the next step.
     pub(crate) fill: Option<u32>,
@@ -193,7 +193,7 @@ impl DataDir {
             .ok()
             .filter(|_| matches!(intent, Intent::Restore | Intent::Import));
         let owner = owner.map_or(node, |it| it.node);
-        let life = Lifecycle::start(
+        let lifecycle = Lifecycle::start(
             settings,
             intent,
             read(path, owner)?,
@@ -201,9 +201,9 @@ impl DataDir {
             Clock::start().now(),
         );
         let stored = Identity::for_start(path, owner)?.filter(|_| owner == node);
-        let identity = stored.unwrap_or_else(|| Identity::of(node, life.record(), None));
+        let identity = stored.unwrap_or_else(|| Identity::of(node, lifecycle.record(), None));
         let mut started = Started {
-            life,
+            lifecycle,
             identity,
             fill: None,
         };
@@ -213,7 +213,7 @@ impl DataDir {
 
     /// Carries out the outputs of a lifecycle that has neither peers nor a node.
     pub(crate) fn carry_out(&self, started: &mut Started) -> io::Result<()> {
-        while let Some(output) = started.life.next_output() {
+        while let Some(output) = started.lifecycle.next_output() {
             match output {
                 Output::Store(record) | Output::Remember(record) => {
                     self.save(&mut started.identity, &record)?
@@ -302,7 +302,7 @@ mod tests {
 
         let mut started = restore().unwrap();
         assert!(!folder.path().join("log").exists());
-        started.life.handle(
+        started.lifecycle.handle(
             Clock::start().now(),
             Input::Filled { is_mirror: false },
             None,
@@ -311,7 +311,7 @@ mod tests {
         assert!(
             data.start(Settings::offline(ONE), Intent::Serve)
                 .unwrap()
-                .life
+                .lifecycle
                 .is_provisional()
         );
         let refusal = restore().map(drop).unwrap_err().to_string();

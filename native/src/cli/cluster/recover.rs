@@ -169,7 +169,7 @@ fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Resu
     let members = survivor.members.members().iter();
     let runtime = tokio::runtime::LocalRuntime::new()?;
     for Member { id, address, .. } in members.filter(|it| it.id != survivor.identity.node) {
-        if let Some(answer) = runtime.block_on(sign_of_life(access, address)) {
+        if let Some(answer) = runtime.block_on(heard_from(access, address)) {
             bail!(
                 "member {id} is reachable at {address}{answer}: start this member too if that restores a majority, or stop the other \
                  one and move its data directory aside. --force proceeds anyway, but the new cluster will not have that member's writes"
@@ -181,7 +181,7 @@ fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Resu
 
 /// Whatever accepts a connection counts as alive, unless it says that it is empty or an old copy.
 /// Returns a remark on its answer.
-async fn sign_of_life(access: &Access, address: &str) -> Option<String> {
+async fn heard_from(access: &Access, address: &str) -> Option<String> {
     // A slow name server must not make a running member look lost.
     otterkeeper_client::resolve(address).await.ok()?;
     let connected = timeout(CONNECT_LIMIT, otterkeeper_client::connect_tcp(address)).await;

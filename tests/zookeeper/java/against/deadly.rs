@@ -6,7 +6,7 @@ use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, wait_until, word};
 
 use crate::zookeeper::answer::{Answer, op};
-use crate::zookeeper::java::servers::{Lives, ZooKeeper};
+use crate::zookeeper::java::servers::{Lifetimes, ZooKeeper};
 
 const BAD_ARGUMENTS: i32 = -8;
 
@@ -25,7 +25,7 @@ pub(super) fn create_ttl_without_time() -> u64 {
     }
     assert_eq!(word(zk, "ruok"), "imok");
 
-    let theirs = ZooKeeper::start(1, Lives::Long);
+    let theirs = ZooKeeper::start(1, Lifetimes::Long);
     let address = &theirs.addresses()[0];
     let mut wire = session(address);
     wire.send(&create(FLAGS[0]));

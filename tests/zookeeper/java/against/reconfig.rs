@@ -12,7 +12,7 @@ use super::action::{Action, Piece};
 use super::side::Side;
 use super::stream::Stream;
 use crate::zookeeper::answer::op;
-use crate::zookeeper::java::servers::{Lives, ZooKeeper};
+use crate::zookeeper::java::servers::{Lifetimes, ZooKeeper};
 
 /// The slots of the connection that asks for changes and of the one that watches.
 const OPERATOR: usize = 0;
@@ -33,12 +33,12 @@ struct Change {
 impl Run {
     /// Starts fresh ensembles on both sides and makes the changes.
     pub(super) fn change_members(&mut self) {
-        let mut options = Lives::Long.ours();
+        let mut options = Lifetimes::Long.ours();
         // ZooKeeper's members have named their addresses too.
         options.push("--zk-advertise={zk}".into());
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
         let mut ours = Cluster::start_with(3, &options);
-        let theirs = ZooKeeper::start(3, Lives::Long);
+        let theirs = ZooKeeper::start(3, Lifetimes::Long);
         self.pairing = super::Pairing::default();
         let zk: Vec<String> = (0..3).map(|at| ours.member(at).zk.clone()).collect();
         let members = (0..3).map(|at| {
@@ -53,7 +53,7 @@ impl Run {
         let own = follower(&[theirs.addresses(), zk]);
         let number = own + 1;
         let mut history = Vec::new();
-        let mut stream = Stream::new(SEED, true, Lives::Long);
+        let mut stream = Stream::new(SEED, true, Lifetimes::Long);
         for action in changes(&mut stream, own) {
             // After a difference the remaining actions are still compared.
             self.step(&mut sides, &action, SEED, &mut history);

@@ -17,7 +17,7 @@ use otterkeeper_rig::wire::Jute;
 use super::action::{Action, Hello, Piece};
 use super::side::{SLOTS, Side};
 use crate::zookeeper::answer::op;
-use crate::zookeeper::java::servers::Lives;
+use crate::zookeeper::java::servers::Lifetimes;
 
 /// Draws one stream.
 pub(super) struct Stream {
@@ -27,7 +27,7 @@ pub(super) struct Stream {
     xid: i32,
     /// Whether the servers are clusters on both sides.
     ensemble: bool,
-    lives: Lives,
+    lifetimes: Lifetimes,
     /// How many expirable znodes were made.
     expirables: u32,
     /// Whether only multis are drawn that ZooKeeper's ensembles can read.
@@ -40,13 +40,13 @@ const OTTER: &[u8] = b"otter:6+nLZUxJQMd1J/h66uXmTocs6oo=";
 const BEAVER: &[u8] = b"beaver:g4RY4gX0bnf7keQACH36X9pb/Hw=";
 
 impl Stream {
-    pub(super) fn new(seed: u64, ensemble: bool, lives: Lives) -> Self {
+    pub(super) fn new(seed: u64, ensemble: bool, lifetimes: Lifetimes) -> Self {
         Self {
             rng: Rng::stream(seed, 1),
             root: format!("/s{seed}"),
             xid: 0,
             ensemble,
-            lives,
+            lifetimes,
             expirables: 0,
             careful: false,
             soon: VecDeque::new(),
@@ -118,7 +118,7 @@ impl Stream {
             21..=27 => self.sasl(slot),
             28..=36 => self.quota(slot),
             60..=63 => self.take_over(slot, side),
-            37..=56 if self.lives == Lives::Short => self.expirable(slot, side),
+            37..=56 if self.lifetimes == Lifetimes::Short => self.expirable(slot, side),
             _ => self.request(slot),
         }
     }
@@ -284,10 +284,10 @@ impl Stream {
     }
 
     fn fresh(&mut self) -> Hello {
-        let timeouts: &[i32] = match self.lives {
-            Lives::Long => &[30_000, 1, -5, 0, 35_000, 35_001, 1_000_000, i32::MAX],
+        let timeouts: &[i32] = match self.lifetimes {
+            Lifetimes::Long => &[30_000, 1, -5, 0, 35_000, 35_001, 1_000_000, i32::MAX],
             // Long timeouts for all sessions that are not meant to expire.
-            Lives::Short => &[35_000, 40_000, 1_000_000],
+            Lifetimes::Short => &[35_000, 40_000, 1_000_000],
         };
         Hello {
             timeout_ms: self.pick(timeouts),
@@ -352,7 +352,9 @@ impl Stream {
         let op = match drawn.expect("a weight below the sum").1 {
             // A standalone server has no members to change.
             op::RECONFIG if !self.ensemble => op::WHO_AM_I,
-            op::CREATE_CONTAINER | op::CREATE_TTL if self.lives == Lives::Short => op::CREATE2,
+            op::CREATE_CONTAINER | op::CREATE_TTL if self.lifetimes == Lifetimes::Short => {
+                op::CREATE2
+            }
             op => op,
         };
         if op == op::SET_WATCHES || op == op::SET_WATCHES2 {
@@ -486,7 +488,7 @@ impl Stream {
 
     fn create(&mut self, op: i32) -> Jute {
         let flags = match op {
-            _ if self.lives == Lives::Short => self.pick(&[0, 0, 0, 1, 1, 2, 3]),
+            _ if self.lifetimes == Lifetimes::Short => self.pick(&[0, 0, 0, 1, 1, 2, 3]),
             _ if self.careful => self.pick(&[0, 0, 0, 1, 2, 3, 4]),
             op::CREATE_CONTAINER => self.pick(&[4, 4, 4, 4, 0, 1, 2, 3, 5, 7, -1]),
             _ => self.pick(&[0, 0, 0, 0, 1, 1, 1, 2, 2, 3, 3, 4, 5, 6, 7, -1]),
@@ -536,7 +538,9 @@ impl Stream {
                 _ => self.pick(&kinds),
             };
             let kind = match kind {
-                op::CREATE_CONTAINER | op::CREATE_TTL if self.lives == Lives::Short => op::CREATE2,
+                op::CREATE_CONTAINER | op::CREATE_TTL if self.lifetimes == Lifetimes::Short => {
+                    op::CREATE2
+                }
                 kind => kind,
             };
             let body = self.body(kind);

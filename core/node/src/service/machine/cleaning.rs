@@ -8,7 +8,7 @@ use super::Machine;
 use crate::base::id::SessionId;
 use crate::base::map::Key;
 use crate::service::command::ExpiredZnode;
-use crate::service::tree::{Life, Owned, Znode};
+use crate::service::tree::{Lifetime, Owned, Znode};
 
 /// The most encoded bytes of an [`ExpiredZnode`] beside its path.
 const BESIDE_PATH: usize = 24;
@@ -85,10 +85,10 @@ impl Machine {
 
 fn if_expired(znode: Znode<'_>, now_ms: u64) -> Option<ExpiredZnode> {
     let (facts, _) = znode.open();
-    let over = match facts.life() {
-        Life::Container => facts.counter != 0,
-        Life::Ttl(ms) => ms < now_ms.saturating_sub(facts.mtime_ms),
-        Life::Persistent | Life::Ephemeral(_) => false,
+    let over = match facts.lifetime() {
+        Lifetime::Container => facts.counter != 0,
+        Lifetime::Ttl(ms) => ms < now_ms.saturating_sub(facts.mtime_ms),
+        Lifetime::Persistent | Lifetime::Ephemeral(_) => false,
     };
     (over && facts.num_children == 0).then(|| ExpiredZnode {
         path: znode.to_path(),

@@ -5,7 +5,7 @@ use core::slice;
 use super::Machine;
 use crate::request::{Acl, Error, Identity, Query, Response};
 use crate::service::acl;
-use crate::service::tree::Life;
+use crate::service::tree::Lifetime;
 
 impl Machine {
     /// Narrows down the response to these queries' unfiltered reads, which must come from this
@@ -33,8 +33,9 @@ impl Machine {
                 let mut children = self.tree.children(path).map(|child| child.open().0);
                 let mut is_readable = true;
                 names.retain(|_| {
-                    let is_wanted = |life| matches!(life, Life::Ephemeral(_)) == ephemeral;
-                    let child = children.next().filter(|child| is_wanted(child.life()));
+                    let is_wanted =
+                        |lifetime| matches!(lifetime, Lifetime::Ephemeral(_)) == ephemeral;
+                    let child = children.next().filter(|child| is_wanted(child.lifetime()));
                     // The kind of a znode is part of its Stat, so the client must be allowed to
                     // read it.
                     let list = child.and_then(|child| self.tree.acl(child.acl));

@@ -625,8 +625,8 @@ fn attachments_run_once_for_each_incarnation() {
     assert!(!open(5, 2));
     assert!(open(4, 1), "incarnations have no order");
     assert!(!open(5, 4));
-    assert!((10..14).all(|life| open(life, 1)));
-    assert!((10..14).all(|life| !open(life, 1)));
+    assert!((10..14).all(|lifetime| open(lifetime, 1)));
+    assert!((10..14).all(|lifetime| !open(lifetime, 1)));
     assert!(open(5, 1), "only the last four incarnations are remembered");
     check_state(&log.machine);
 }

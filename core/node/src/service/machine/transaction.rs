@@ -21,7 +21,7 @@ use crate::service::acl;
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
 use crate::service::quota::{self, Limits, Usage};
-use crate::service::tree::{Edit, Facts, Life, Place, Record, Tree};
+use crate::service::tree::{Edit, Facts, Lifetime, Place, Record, Tree};
 use crate::service::znode_write::{AskedAcl, ZnodeOp};
 
 /// The changes of the tree by one log entry.
@@ -186,7 +186,7 @@ impl<'a> Transaction<'a> {
         mode: CreateMode,
         stat: bool,
     ) -> Result<Response, Error> {
-        let life = self.life(mode)?;
+        let lifetime = self.lifetime(mode)?;
         if !path::is_plausible(asked) {
             return Err(Error::BadArguments);
         }
@@ -210,7 +210,7 @@ impl<'a> Transaction<'a> {
         if self.tree.get(&path).is_some() {
             return Err(Error::NodeExists);
         }
-        if matches!(parent.life(), Life::Ephemeral(_)) {
+        if matches!(parent.lifetime(), Lifetime::Ephemeral(_)) {
             return Err(Error::NoChildrenForEphemerals);
         }
         let more = Usage {
@@ -229,8 +229,8 @@ impl<'a> Transaction<'a> {
             pzxid: self.zxid,
             ctime_ms: self.now_ms,
             mtime_ms: self.now_ms,
-            owner: life.owner(),
-            has_ttl_like_session: life.is_ttl_like_session(),
+            owner: lifetime.owner(),
+            has_ttl_like_session: lifetime.is_ttl_like_session(),
             acl: acl.map_or(0, |list| self.tree.acl_number(&list)),
             ..Facts::default()
         };
@@ -244,15 +244,15 @@ impl<'a> Transaction<'a> {
         Ok(Response::Created { path, stat })
     }
 
-    fn life(&self, mode: CreateMode) -> Result<Life, Error> {
+    fn lifetime(&self, mode: CreateMode) -> Result<Lifetime, Error> {
         Ok(match mode {
-            CreateMode::Persistent | CreateMode::PersistentSequential => Life::Persistent,
+            CreateMode::Persistent | CreateMode::PersistentSequential => Lifetime::Persistent,
             CreateMode::Ephemeral | CreateMode::EphemeralSequential => {
-                Life::Ephemeral(self.session)
+                Lifetime::Ephemeral(self.session)
             }
-            CreateMode::Container | CreateMode::ContainerSequential => Life::Container,
+            CreateMode::Container | CreateMode::ContainerSequential => Lifetime::Container,
             CreateMode::Ttl { ms } | CreateMode::TtlSequential { ms } => match ms {
-                1..=MAX_TTL_MS => Life::Ttl(ms),
+                1..=MAX_TTL_MS => Lifetime::Ttl(ms),
                 _ => return Err(Error::BadArguments),
             },
         })
@@ -269,10 +269,10 @@ impl<'a> Transaction<'a> {
         let Ok(facts) = self.facts(&expired.path) else {
             return;
         };
-        let same = match facts.life() {
-            Life::Container => facts.counter != 0,
-            Life::Ttl(_) => facts.mzxid == expired.mzxid,
-            Life::Persistent | Life::Ephemeral(_) => false,
+        let same = match facts.lifetime() {
+            Lifetime::Container => facts.counter != 0,
+            Lifetime::Ttl(_) => facts.mzxid == expired.mzxid,
+            Lifetime::Persistent | Lifetime::Ephemeral(_) => false,
         };
         if same && facts.czxid == expired.czxid && facts.num_children == 0 {
             self.remove(&expired.path);

@@ -54,7 +54,7 @@ pub(crate) struct Facts {
 
 /// The event that ends a znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Life {
+pub(crate) enum Lifetime {
     /// The znode stays until a client deletes it.
     Persistent,
     /// The znode is deleted with this session.
@@ -76,7 +76,7 @@ pub(crate) const fn is_ttl_like(id: SessionId) -> bool {
     id.0 & !MAX_TTL_MS == TTL
 }
 
-impl Life {
+impl Lifetime {
     pub(crate) const fn owner(self) -> SessionId {
         SessionId(match self {
             Self::Persistent => 0,
@@ -102,10 +102,10 @@ impl Life {
 }
 
 impl Facts {
-    pub(crate) const fn life(&self) -> Life {
+    pub(crate) const fn lifetime(&self) -> Lifetime {
         match self.has_ttl_like_session {
-            true => Life::Ephemeral(self.owner),
-            false => Life::of(self.owner),
+            true => Lifetime::Ephemeral(self.owner),
+            false => Lifetime::of(self.owner),
         }
     }
 
@@ -121,8 +121,8 @@ impl Facts {
             version: self.version,
             cversion: self.counter.wrapping_mul(2).wrapping_sub(num_children),
             aversion: self.aversion,
-            ephemeral_owner: match self.life() {
-                Life::Ephemeral(session) => session,
+            ephemeral_owner: match self.lifetime() {
+                Lifetime::Ephemeral(session) => session,
                 // Clients see no owner: the mark of a container would be taken for a session (ClickHouse PR
                 // 108908).
                 _ => SessionId(0),

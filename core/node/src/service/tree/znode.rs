@@ -7,7 +7,7 @@ use core::cmp::Ordering;
 use bytes::Bytes;
 
 use super::block::{self, Block};
-use super::record::{self, Facts, Life, Record};
+use super::record::{self, Facts, Lifetime, Record};
 use crate::base::map::Key;
 use crate::request::{CreateMode, Stat};
 
@@ -62,11 +62,11 @@ impl<'a> Znode<'a> {
     /// one.
     #[must_use]
     pub fn mode(&self) -> CreateMode {
-        match self.open().0.life() {
-            Life::Persistent => CreateMode::Persistent,
-            Life::Ephemeral(_) => CreateMode::Ephemeral,
-            Life::Container => CreateMode::Container,
-            Life::Ttl(ms) => CreateMode::Ttl { ms },
+        match self.open().0.lifetime() {
+            Lifetime::Persistent => CreateMode::Persistent,
+            Lifetime::Ephemeral(_) => CreateMode::Ephemeral,
+            Lifetime::Container => CreateMode::Container,
+            Lifetime::Ttl(ms) => CreateMode::Ttl { ms },
         }
     }
 

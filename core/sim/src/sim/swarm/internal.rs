@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 pub use otterkeeper_node::internal::InputKinds;
 
 use super::heal::heal;
-pub use super::life::Episode;
-use super::life::simulate_episode;
+pub use super::lifecycle::Episode;
+use super::lifecycle::simulate_episode;
 pub use super::load::Workload;
 use super::ordeal::Ordeal;
 pub use super::ordeal::{Lasting, OrdealKind, Trouble};
@@ -24,7 +24,7 @@ use crate::sim::{HardPaths, Sim, SimSettings};
 pub enum Part {
     Ordeal(OrdealKind),
     Load(Workload),
-    Life(Episode),
+    Lifecycle(Episode),
     Scarcity(Scarcity),
     Refusals,
     SlowDisks,
@@ -38,7 +38,7 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
     match part {
         Part::Ordeal(kind) => simulate_ordeal(seed, kind, flaw),
         Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
-        Part::Life(episode) => simulate_episode(seed, episode, flaw).failure,
+        Part::Lifecycle(episode) => simulate_episode(seed, episode, flaw).failure,
         Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
         Part::Refusals => refusals::run(seed, flaw, unused),
         Part::SlowDisks => slow_disks::run(seed, flaw, unused.0),

@@ -198,7 +198,7 @@ pub(super) fn numbers(members: &[NodeId]) -> Vec<u64> {
 }
 
 pub(super) fn members(peers: &Peers) -> Vec<NodeId> {
-    let ids = peers.life().with_view(|view| {
+    let ids = peers.lifecycle().with_view(|view| {
         let members = view.configuration().members().iter();
         members.map(|member| member.id).collect()
     });
@@ -250,7 +250,7 @@ async fn search<T: Send + 'static>(
     peers: &Peers,
     look: impl FnOnce(&Present) -> T + Send + 'static,
 ) -> Option<T> {
-    let present = peers.life().with_view(|view| Present {
+    let present = peers.lifecycle().with_view(|view| Present {
         machine: view.machine().clone(),
         watches: view.watches().clone(),
         connections: view.connections(),

@@ -33,7 +33,7 @@ pub(super) struct Answer {
 pub(super) type Summarize = fn(&Peers, &NodeHandle) -> Summary;
 
 pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
-    let node = peers.life().node();
+    let node = peers.lifecycle().node();
     let report = node.map(|hub| of_node(peers, &hub, summarize(peers, &hub)));
     let state = match report {
         Some(_) => State::Running,
@@ -133,7 +133,7 @@ fn changes(changes: &RoleChanges) -> Vec<RoleChange> {
 }
 
 pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
-    let status = peers.life().status();
+    let status = peers.lifecycle().status();
     Lifecycle {
         state: status.phase.name().to_owned(),
         waits_for: status.waits_for,
@@ -142,7 +142,7 @@ pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
 }
 
 pub(crate) fn state_without_node(peers: &Peers) -> State {
-    match peers.life().is_joining() {
+    match peers.lifecycle().is_joining() {
         true => State::Joining,
         false => State::Forming,
     }

@@ -89,7 +89,7 @@ impl Survey {
                 () = sleep_until(next), if !viewers.is_empty() => {
                     next = tokio::time::Instant::now() + LOOK_EVERY;
                     let state = self.look().await;
-                    let is_leaving = self.peers.life().node().is_some_and(|hub| hub.is_leaving());
+                    let is_leaving = self.peers.lifecycle().node().is_some_and(|hub| hub.is_leaving());
                     viewers.retain(|viewer| !is_leaving && viewer.take(&state));
                     continue;
                 }
@@ -117,10 +117,10 @@ impl Survey {
 
     /// Asks all members, and puts their answers together.
     async fn look(&mut self) -> Bytes {
-        let state = match self.peers.life().node() {
+        let state = match self.peers.lifecycle().node() {
             Some(hub) => self.of_cluster(&hub).await,
             None => Cluster {
-                waits_for: self.peers.life().waits_for(),
+                waits_for: self.peers.lifecycle().waits_for(),
                 ..self.without_members(state_without_node(&self.peers))
             },
         };
@@ -160,13 +160,13 @@ impl Survey {
             }
         });
         let members: Vec<ClusterMember> = members.collect();
-        let state = if self.peers.life().is_removed() {
+        let state = if self.peers.lifecycle().is_removed() {
             State::Removed
         } else {
             State::Running
         };
         let mut cluster = Cluster {
-            cluster: self.peers.life().cluster(),
+            cluster: self.peers.lifecycle().cluster(),
             settings: Some(hub.with_view(|view| settings(&view))),
             members,
             ..self.without_members(state)

@@ -146,7 +146,7 @@ async fn check_cluster(site: &SiteHandle, headers: &HeaderMap) -> Result<(), Ref
     let Some(meant) = headers.get(CLUSTER_HEADER) else {
         return Ok(());
     };
-    match site.get(|site| site.peers.life().cluster()).await? {
+    match site.get(|site| site.peers.lifecycle().cluster()).await? {
         Some(own) if *meant == own => Ok(()),
         _ => Err(Refusal::conflict(
             "this request is meant for another cluster",

@@ -118,7 +118,10 @@ impl Metrics {
 
 /// What is known of the process without its node.
 fn process(site: &Site, metrics: &mut Metrics) {
-    let verdicts = site.peers.life().with_view(|view| verdicts(view).clone());
+    let verdicts = site
+        .peers
+        .lifecycle()
+        .with_view(|view| verdicts(view).clone());
     let verdicts = verdicts.unwrap_or_default();
     for (kind, name, help, value) in [
         (

@@ -156,9 +156,13 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     if hub.is_leaving() {
         return Err(stopping());
     }
-    if site.peers.life().is_removed() {
+    if site.peers.lifecycle().is_removed() {
         return Err(Refusal::unavailable(
-            site.peers.life().status().waits_for.unwrap_or_default(),
+            site.peers
+                .lifecycle()
+                .status()
+                .waits_for
+                .unwrap_or_default(),
         ));
     }
     Ok(hub)
@@ -167,9 +171,9 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
 /// Fails while a member is loading its data.
 pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
     if site.hub.get().is_none()
-        && site.peers.life().cluster().is_some()
+        && site.peers.lifecycle().cluster().is_some()
         && !matches!(
-            site.peers.life().status().phase,
+            site.peers.lifecycle().status().phase,
             Phase::Yielded | Phase::Filling
         )
     {
@@ -182,9 +186,9 @@ pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
 
 /// What a member without a cluster waits for.
 fn not_formed(site: &Site) -> String {
-    let waits_for = site.peers.life().waits_for();
+    let waits_for = site.peers.lifecycle().waits_for();
     let what = waits_for.unwrap_or_else(|| "the cluster is about to be formed".to_owned());
-    match site.peers.life().is_joining() {
+    match site.peers.lifecycle().is_joining() {
         true => what,
         false => format!("the cluster has not been formed yet: {what}"),
     }

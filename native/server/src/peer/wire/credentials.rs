@@ -115,7 +115,7 @@ impl Peers {
             ));
         }
         // Its state may be ahead of its disk.
-        if self.life().is_stopping() {
+        if self.lifecycle().is_stopping() {
             return refuse("the server is stopping");
         }
         let mut secrets = security

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::SLOTS_PER_SESSION;
 use crate::base::id::SessionId;
 use crate::service::machine::Machine;
-use crate::service::tree::{Life, Tree};
+use crate::service::tree::{Lifetime, Tree};
 
 /// About the memory of an empty container beside its path and ACL.
 pub(super) const BESIDE_PATH: usize = 128;
@@ -114,8 +114,9 @@ fn release(
         let Some((facts, _)) = tree.get(path).map(|it| it.open()) else {
             return false;
         };
-        let is_unused =
-            facts.life() == Life::Container && facts.counter != 0 && facts.num_children == 0;
+        let is_unused = facts.lifetime() == Lifetime::Container
+            && facts.counter != 0
+            && facts.num_children == 0;
         if is_unused {
             left.insert(path.clone(), *bytes);
         }

@@ -83,14 +83,14 @@ fn connections_that_outlast_an_outage_set_no_timer_in_the_past() {
 #[test]
 fn pings_and_reads_between_steps_keep_a_session_with_and_without_leases() {
     let ping = NodeInput::client(CONN, 0, Request::Ping);
-    for sign_of_life in [ping, NodeInput::Touched { conns: vec![CONN] }] {
+    for heard_from in [ping, NodeInput::Touched { conns: vec![CONN] }] {
         for level in [LEASE_LEVEL - 1, LEASE_LEVEL] {
             for member in [LEADER, FOLLOWER] {
                 let cluster = TestCluster::founded_at(level, 3, |_| {});
                 let mut net = Lossy::with_client(cluster, member);
                 net.pass(1_000);
                 let (now, deadline) = (net.cluster.now, net.deadline());
-                net.tell(member, sign_of_life.clone());
+                net.tell(member, heard_from.clone());
                 net.pass(20);
                 let case = format!("level {level}, member {member}");
                 assert!(net.deadline() >= deadline + Span::from_ms(1_000), "{case}");

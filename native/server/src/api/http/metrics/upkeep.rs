@@ -42,8 +42,8 @@ pub(super) fn put(metrics: &mut Metrics) {
 
 pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) {
     let alarm = peers
-        .life()
-        .look(|life, _| life.rival_alarm().or(life.late_write_alarm()));
+        .lifecycle()
+        .look(|lifecycle, _| lifecycle.rival_alarm().or(lifecycle.late_write_alarm()));
     let help = "1 if another cluster claims this server, or ZooKeeper wrote after the take-over.";
     metrics.put("gauge", "second_history", help, u8::from(alarm.is_some()));
     let help = "1 if this member runs on an old copy of its data directory, and does not vote.";
@@ -51,7 +51,11 @@ pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) 
         "gauge",
         "old_copy",
         help,
-        u8::from(peers.life().look(|life, _| life.is_old_copy())),
+        u8::from(
+            peers
+                .lifecycle()
+                .look(|lifecycle, _| lifecycle.is_old_copy()),
+        ),
     );
     let is_mirror = view.machine().is_mirror();
     let help = "1 while the cluster mirrors a ZooKeeper ensemble and accepts no writes.";
@@ -61,7 +65,7 @@ pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) 
         "gauge",
         "mirror_feeding",
         help,
-        u8::from(is_mirror && peers.life().is_feeding()),
+        u8::from(is_mirror && peers.lifecycle().is_feeding()),
     );
 }
 

@@ -23,7 +23,7 @@ pub(in crate::api::http) async fn show(
         let own = peers.own_id();
         let of = member.map_or(own, NodeId::of_server);
         let is_member = peers
-            .life()
+            .lifecycle()
             .with_view(|view| view.configuration().member(of).is_some());
         if of != own && is_member != Some(true) {
             return drop(sender.send(Err(Refusal::no_member(of))));

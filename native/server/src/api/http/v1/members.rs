@@ -252,7 +252,10 @@ async fn set_member(
         }
     };
     if !wanted.learner && !wanted.force {
-        let is_awaited = site.peers.life().look(|life, _| life.awaits(id));
+        let is_awaited = site
+            .peers
+            .lifecycle()
+            .look(|lifecycle, _| lifecycle.awaits(id));
         if !is_awaited {
             check(&site, &hub, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
         }
@@ -415,7 +418,7 @@ async fn new_member(
         }
     })?;
     site.peers
-        .life()
+        .lifecycle()
         .check_no_rival()
         .await
         .map_err(Refusal::conflict)?;

@@ -50,7 +50,7 @@ impl Viewer {
         let memory = site
             .get(|site| {
                 site.peers
-                    .life()
+                    .lifecycle()
                     .with_view(|view| memory::usage(site.peers.budget(), view))
             })
             .await?;
@@ -60,7 +60,7 @@ impl Viewer {
             && let Some(tree) = site
                 .get(|site| {
                     site.peers
-                        .life()
+                        .lifecycle()
                         .with_view(|view| view.machine().tree().clone())
                 })
                 .await?
@@ -80,7 +80,7 @@ impl Viewer {
 /// `GET /readyz` says whether clients can use this server.
 pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
     let leader = site.get(|site| {
-        let status = site.peers.life().status();
+        let status = site.peers.lifecycle().status();
         let why = match running(site).map(|hub| (hub, outage(hub))) {
             Ok((_, None)) if site.peers.is_warming_up().get() => {
                 "it has just started, and does not reach all running voters yet".into()
@@ -89,7 +89,7 @@ pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Respo
             Ok((_, Some(why))) if status.phase == Phase::Member => {
                 return Err(Refusal::unavailable(why));
             }
-            Ok((_, Some(why))) => site.peers.life().waits_for().unwrap_or(why),
+            Ok((_, Some(why))) => site.peers.lifecycle().waits_for().unwrap_or(why),
             Err(refusal) => refusal.message,
         };
         Err(Refusal::unavailable(format!(
@@ -133,7 +133,7 @@ pub(in crate::api::http) async fn show(
                 state: state_without_node(&site.peers),
                 lifecycle: Some(lifecycle(&site.peers)),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
-                waits_for: site.peers.life().waits_for(),
+                waits_for: site.peers.lifecycle().waits_for(),
                 peers_reached: site.peers.reached(),
                 warnings: warnings::current(&site.peers),
             }),
@@ -186,7 +186,7 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
     let mut memory = memory::usage(peers.budget(), view);
     memory.largest_subtrees = viewer.largest_subtrees;
     Summary {
-        state: if peers.life().is_removed() {
+        state: if peers.lifecycle().is_removed() {
             ServerState::Removed
         } else {
             ServerState::Running
@@ -196,7 +196,7 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
         feature_level: Some(machine.features()),
         newest_feature_level: Some(FEATURE_LEVEL),
         outage: outage(hub),
-        cluster: peers.life().cluster(),
+        cluster: peers.lifecycle().cluster(),
         id: Some(view.id().server_id()),
         role: role_name(view.role()),
         leader: view.leader().map(NodeId::server_id),
@@ -216,11 +216,15 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
         disk_nearly_full: verdicts(view).lacks_room,
         only_deletes: verdicts(view).only_deletes,
         memory: Some(memory),
-        supersedes: peers
-            .life()
-            .look(|life, _| life.supersedes().iter().map(ToString::to_string).collect()),
+        supersedes: peers.lifecycle().look(|lifecycle, _| {
+            lifecycle
+                .supersedes()
+                .iter()
+                .map(ToString::to_string)
+                .collect()
+        }),
         mirror: machine.is_mirror().then(|| Mirror {
-            feeding: peers.life().is_feeding(),
+            feeding: peers.lifecycle().is_feeding(),
         }),
         warnings: warnings::current(peers),
     }
@@ -275,7 +279,7 @@ pub(in crate::api::http) async fn show_older(
             None => Json(legacy::WaitingStatus {
                 state: state_without_node(&site.peers),
                 lifecycle: Some(lifecycle(&site.peers)),
-                waits_for: site.peers.life().waits_for(),
+                waits_for: site.peers.lifecycle().waits_for(),
                 peers_reached: site.peers.reached(),
                 warnings: warnings::current(&site.peers),
                 other_members,
@@ -310,7 +314,7 @@ fn in_older_shape(
     });
     legacy::Status {
         summary: summary(&site.peers, hub, view, viewer),
-        waits_for: site.peers.life().waits_for(),
+        waits_for: site.peers.lifecycle().waits_for(),
         term: Decimal(view.term().0),
         voters: view
             .voters()

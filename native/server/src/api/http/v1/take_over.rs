@@ -23,9 +23,12 @@ pub(in crate::api::http) async fn request(
             Wish::Requested
         };
         let consent = Input::AcceptLoginLoss(query.accept_login_loss);
-        site.peers.life().tell_and_wait(consent).await;
-        site.peers.life().tell_and_wait(Input::Wish(wish)).await;
-        let mut report = reply(site.peers.life().take_over())?;
+        site.peers.lifecycle().tell_and_wait(consent).await;
+        site.peers
+            .lifecycle()
+            .tell_and_wait(Input::Wish(wish))
+            .await;
+        let mut report = reply(site.peers.lifecycle().take_over())?;
         let memory = hub.with_view(|view| memory::usage(site.peers.budget(), view));
         report.caveats.extend(budget::mirror_excess(&memory));
         Ok(report)
@@ -39,11 +42,11 @@ pub(in crate::api::http) async fn withdraw(
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async |site, hub| {
         let wish = Input::Wish(Wish::Withdrawn);
-        site.peers.life().tell_and_wait(wish).await;
-        let report = site.peers.life().take_over();
+        site.peers.lifecycle().tell_and_wait(wish).await;
+        let report = site.peers.lifecycle().take_over();
         // A provisional cluster has never taken over.
         let outage = hub.with_view(|view| view.outage());
-        let outage = outage.filter(|_| site.peers.life().waits_for().is_none());
+        let outage = outage.filter(|_| site.peers.lifecycle().waits_for().is_none());
         match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
             Some(why) => Err(Refusal::conflict(format!(
                 "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"

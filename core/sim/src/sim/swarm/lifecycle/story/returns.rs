@@ -8,7 +8,7 @@ use otterkeeper_node::lifecycle::{Intent, Phase, Uid};
 
 use crate::base::time::Span;
 use crate::members::MemberRole;
-use crate::sim::swarm::life::{SERVERS, World};
+use crate::sim::swarm::lifecycle::{SERVERS, World};
 use crate::sim::swarm::{Flow, Over};
 use crate::sim::{Property, SimAction};
 

@@ -209,7 +209,7 @@ impl World {
         follower.ping_at = self.now + PING_EVERY;
         follower.zxid = follower.zxid.max(copied(view));
         let version = view.machine().mirror_version();
-        match run.life.task(view) {
+        match run.lifecycle.task(view) {
             Task::Wait | Task::Stop => return None,
             Task::Watch(_) => {
                 let zxid = (zookeeper.fence != Fence::Lost).then_some(zookeeper.zxid)?;
@@ -219,7 +219,7 @@ impl World {
             Task::Switch => {
                 // Writes may be missing only if the evidence was, and the mirror has said so.
                 let lacks_evidence = !follower.has_held || zookeeper.fence == Fence::Lost;
-                if lacks_evidence && !run.life.take_over().caveats.is_empty() {
+                if lacks_evidence && !run.lifecycle.take_over().caveats.is_empty() {
                     // A mirror that crashes while switching starts over from what the cluster has
                     // committed, and warns again with that zxid.
                     let warned = zookeeper.unproven.unwrap_or(follower.zxid);
@@ -235,7 +235,7 @@ impl World {
         }
         let (test, mut seen) = (
             zookeeper.test_port(follower),
-            run.life.record().mirror()?.ports.clone(),
+            run.lifecycle.record().mirror()?.ports.clone(),
         );
         if test.state == PortState::Open {
             seen.open.entry(1).or_default().insert(PORT.into());

@@ -106,7 +106,7 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
             world.tell(home, Input::Wish(wish));
             world.work_for(Span::from_ms(5_000))?;
             let run = world.server(home).run.as_ref().ok_or(Over)?;
-            let obstacles = &run.life.take_over().obstacles;
+            let obstacles = &run.lifecycle.take_over().obstacles;
             let cause = alloc::format!("member {lacking} has no such login");
             assert!(obstacles.concat().contains(&cause), "{obstacles:?}");
             assert!(world.writes.is_empty());
@@ -123,6 +123,6 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
 
 #[test]
 fn a_slow_disk_gets_time_to_copy_the_ballast_of_earlier_episodes() {
-    let life = simulate_life(3_299_508_902_000_984, None);
-    assert_eq!(life.failure, None);
+    let lifecycle = simulate_life(3_299_508_902_000_984, None);
+    assert_eq!(lifecycle.failure, None);
 }

@@ -8,8 +8,8 @@ use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::members::MemberRole;
 use crate::sim::Property;
-use crate::sim::swarm::life::network::ends;
-use crate::sim::swarm::life::{SERVERS, World};
+use crate::sim::swarm::lifecycle::network::ends;
+use crate::sim::swarm::lifecycle::{SERVERS, World};
 use crate::sim::swarm::{Flow, Over};
 
 /// Long enough for a change to take effect, and for a leader to miss a member that is down.

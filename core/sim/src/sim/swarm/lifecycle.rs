@@ -53,6 +53,7 @@ const SERVERS: [NodeId; 6] = [
 /// The result of [`simulate_life`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
+#[doc(alias = "LifecycleOutcome")]
 pub struct LifeOutcome {
     /// The birth and the episodes, for people.
     pub plan: String,
@@ -102,6 +103,7 @@ struct World {
 
 /// Runs the life of a cluster that this seed draws. A quarter of the swarm's seeds include it.
 #[must_use]
+#[doc(alias = "simulate_lifecycle")]
 pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
     let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live();

@@ -242,11 +242,11 @@ impl World {
         };
         let has_changed = self
             .view(id)
-            .is_some_and(|it| *it.configuration() != run.life.founding_members());
+            .is_some_and(|it| *it.configuration() != run.lifecycle.founding_members());
         let is_late = self
             .may_split
             .is_some_and(|since| self.now > since + Span::from_ms(60_000));
-        run.life.rival_alarm().is_some() && (has_changed || is_late && self.may_meet_late)
+        run.lifecycle.rival_alarm().is_some() && (has_changed || is_late && self.may_meet_late)
     }
 
     /// Runs `cluster add` or `cluster replace`, unless the leader is meant to do that by itself.
@@ -256,7 +256,7 @@ impl World {
             self.server(view.id()).run.as_ref()?,
             view.machine().members(),
         );
-        let origin = leader.life.record().history()?.origin;
+        let origin = leader.lifecycle.record().history()?.origin;
         let is_invited = matches!(origin, Origin::Swap | Origin::Mirror)
             && self.lists.len() == 1
             && self.lists[0].contains(&id)
@@ -266,13 +266,13 @@ impl World {
         let known = members.wanted().member(id).map(|it| it.replica);
         let fits =
             known.is_some() == (remedy != Remedy::Add) && known != Some(reply.replica.number());
-        if is_automatic || !fits || !leader.life.has_looked_for_rivals() {
+        if is_automatic || !fits || !leader.lifecycle.has_looked_for_rivals() {
             return None;
         }
         leader
-            .life
+            .lifecycle
             .check_no_rival()
-            .and(leader.life.vet(&reply, Some(view)))
+            .and(leader.lifecycle.vet(&reply, Some(view)))
             .ok()?;
         let member = Member {
             id,

@@ -7,7 +7,7 @@ use otterkeeper_core::sim::swarm::simulate_life;
 use super::swarm::setting;
 
 /// How many lives run by default. From this many on, each of [`EPISODES`] must have come up.
-const LIVES: u64 = 200;
+const LIFECYCLES: u64 = 200;
 
 /// The hunts for planted bugs go straight to these episodes, so lives must draw them too.
 const EPISODES: &[&str] = &[
@@ -26,26 +26,27 @@ const EPISODES: &[&str] = &[
 ];
 
 #[test]
-fn every_life_keeps_one_history() {
+fn every_lifecycle_keeps_one_history() {
     let only = setting("OTTERKEEPER_SEED");
-    let lives = setting("OTTERKEEPER_LIVES").unwrap_or(LIVES);
+    let lives = setting("OTTERKEEPER_LIVES").unwrap_or(LIFECYCLES);
     let seeds = only.map_or(1..=lives, |seed| seed..=seed);
     let (mut states, mut failures) = (BTreeSet::new(), Vec::new());
     let mut missing = EPISODES.to_vec();
     for seed in seeds {
-        let life = simulate_life(seed, None);
+        let outcome = simulate_life(seed, None);
         if only.is_some() {
-            println!("{}", life.log.join("\n"));
+            println!("{}", outcome.log.join("\n"));
         }
         assert!(
-            life.failure.is_some() || life.calls > 0,
+            outcome.failure.is_some() || outcome.calls > 0,
             "seed {seed} has no clients"
         );
-        missing.retain(|episode| !life.plan.contains(episode));
-        states.extend(life.states);
+        missing.retain(|episode| !outcome.plan.contains(episode));
+        states.extend(outcome.states);
         failures.extend(
-            life.failure
-                .map(|it| format!("seed {seed}{}: {}: {}", life.plan, it.name, it.text)),
+            outcome
+                .failure
+                .map(|it| format!("seed {seed}{}: {}: {}", outcome.plan, it.name, it.text)),
         );
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
@@ -54,12 +55,12 @@ fn every_life_keeps_one_history() {
         "reached only {states:?}"
     );
     assert!(
-        only.is_some() || lives < LIVES || missing.is_empty(),
+        only.is_some() || lives < LIFECYCLES || missing.is_empty(),
         "no life had {missing:?}"
     );
 }
 
 #[test]
-fn a_seed_gives_the_same_life() {
+fn a_seed_gives_the_same_lifecycle() {
     assert_eq!(simulate_life(1, None), simulate_life(1, None));
 }

@@ -6,8 +6,8 @@ use otterkeeper_node::lifecycle::Intent;
 
 use crate::base::time::Span;
 use crate::members::MemberRole;
-use crate::sim::swarm::life::network::ends;
-use crate::sim::swarm::life::{SERVERS, World};
+use crate::sim::swarm::lifecycle::network::ends;
+use crate::sim::swarm::lifecycle::{SERVERS, World};
 use crate::sim::swarm::{Flow, Over};
 
 /// What a short life is about.
@@ -40,7 +40,7 @@ pub enum Episode {
 }
 
 impl World {
-    pub(in crate::sim::swarm::life) fn live_through(&mut self, episode: Episode) -> Flow {
+    pub(in crate::sim::swarm::lifecycle) fn live_through(&mut self, episode: Episode) -> Flow {
         // With `auto-join`, an empty server listens for two seconds, and members authenticate.
         self.auto_join |= matches!(episode, Episode::LostFounder(_) | Episode::SoleVotersImage);
         let founders = match episode {

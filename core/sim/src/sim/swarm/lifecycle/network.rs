@@ -147,7 +147,7 @@ impl World {
                     self.unlink(id, peer);
                 }
             } else if (member.is_some() || run.known.contains(&peer))
-                && !run.life.holds_back_from(peer, self.view(id))
+                && !run.lifecycle.holds_back_from(peer, self.view(id))
             {
                 // The higher ID dials. The lower one does so only now and then.
                 if self.rng.chance(if id > peer { 300 } else { 20 }) {
@@ -160,11 +160,13 @@ impl World {
     /// Now and then tells a member's peers what each replica has acknowledged.
     pub(super) fn ping(&mut self, id: NodeId) -> Option<()> {
         self.rng.chance(300).then_some(())?;
-        let news = self.with_life(id, |life, node| Some(life.share_acknowledged(node?)))??;
+        let news = self.with_lifecycle(id, |lifecycle, node| {
+            Some(lifecycle.share_acknowledged(node?))
+        })??;
         for peer in SERVERS {
             if self.network.is_linked(id, peer) {
-                self.with_life(peer, |life, node| {
-                    node.map(|node| life.learn_acknowledged(&news, node))
+                self.with_lifecycle(peer, |lifecycle, node| {
+                    node.map(|node| lifecycle.learn_acknowledged(&news, node))
                 });
             }
         }
@@ -179,7 +181,9 @@ impl World {
         let now = self.now;
         let mut admit = |peer, id| {
             let greeting = self.greeting(peer, id, "")?;
-            let verdict = self.with_life(id, |life, node| life.admit(now, &greeting, None, node));
+            let verdict = self.with_lifecycle(id, |lifecycle, node| {
+                lifecycle.admit(now, &greeting, None, node)
+            });
             self.carry_out(id);
             verdict?.ok()?;
             let promise = greeting.promise;
@@ -262,8 +266,8 @@ impl World {
                 sim.notify(id, NodeInput::PeerLost { peer });
             }
             // Its next tick carries out what follows from this.
-            self.with_life(id, |life, node| {
-                life.handle(now, Input::Unlinked(peer), node)
+            self.with_lifecycle(id, |lifecycle, node| {
+                lifecycle.handle(now, Input::Unlinked(peer), node)
             });
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! Another thread stores the record, so that the node keeps running meanwhile. Until it has
 //! finished, further inputs and outputs wait here, and whatever relies on the lifecycle's state
-//! must wait for [`Life::stored`].
+//! must wait for [`LifecycleDriver::stored`].
 
 mod directory;
 
@@ -46,10 +46,10 @@ pub(crate) trait Network {
 
 /// Which cluster this server belongs to, and its node. Clones share it, on the driver's thread.
 #[derive(Clone)]
-pub(crate) struct Life(Rc<Shared>);
+pub(crate) struct LifecycleDriver(Rc<Shared>);
 
 struct Shared {
-    life: RefCell<Lifecycle>,
+    lifecycle: RefCell<Lifecycle>,
     clock: Clock,
     network: Weak<dyn Network>,
     importer: RefCell<Option<Importer>>,
@@ -71,15 +71,19 @@ struct Shared {
     news: Notify,
 }
 
-impl Life {
+impl LifecycleDriver {
     pub(crate) fn new(
-        Started { life, identity, .. }: Started,
+        Started {
+            lifecycle,
+            identity,
+            ..
+        }: Started,
         data: DataDir,
         importer: Option<Importer>,
         network: Weak<dyn Network>,
     ) -> Self {
         Self(Rc::new(Shared {
-            life: RefCell::new(life),
+            lifecycle: RefCell::new(lifecycle),
             clock: Clock::start(),
             network,
             importer: RefCell::new(importer),
@@ -133,10 +137,10 @@ impl Life {
 
     /// Looks at the lifecycle, and at the node once there is one.
     pub(crate) fn look<R>(&self, look: impl FnOnce(&Lifecycle, Option<View<'_>>) -> R) -> R {
-        let life = self.0.life.borrow();
+        let lifecycle = self.0.lifecycle.borrow();
         match self.node() {
-            Some(hub) => hub.with_view(|view| look(&life, Some(view))),
-            None => look(&life, None),
+            Some(hub) => hub.with_view(|view| look(&lifecycle, Some(view))),
+            None => look(&lifecycle, None),
         }
     }
 
@@ -157,7 +161,7 @@ impl Life {
     }
 
     fn handle(&self, input: Input) {
-        self.update(|life, now, node| life.handle(now, input, node));
+        self.update(|lifecycle, now, node| lifecycle.handle(now, input, node));
     }
 
     pub(crate) fn is_storing(&self) -> bool {
@@ -183,10 +187,10 @@ impl Life {
         &self,
         change: impl FnOnce(&mut Lifecycle, Time, Option<View<'_>>) -> R,
     ) -> R {
-        let (life, now) = (&self.0.life, self.0.clock.now());
+        let (lifecycle, now) = (&self.0.lifecycle, self.0.clock.now());
         let result = match self.node() {
-            Some(hub) => hub.with_view(|view| change(&mut life.borrow_mut(), now, Some(view))),
-            None => change(&mut life.borrow_mut(), now, None),
+            Some(hub) => hub.with_view(|view| change(&mut lifecycle.borrow_mut(), now, Some(view))),
+            None => change(&mut lifecycle.borrow_mut(), now, None),
         };
         self.carry_out_all();
         result
@@ -207,7 +211,7 @@ impl Life {
     fn next_output(&self) -> Option<Output> {
         let mut waiting = self.0.waiting_outputs.borrow_mut();
         let released = waiting.pop_front_if(|_| !self.is_storing());
-        released.or_else(|| self.0.life.borrow_mut().next_output())
+        released.or_else(|| self.0.lifecycle.borrow_mut().next_output())
     }
 
     /// Starts an output that needs the disk. An error ends the process.
@@ -293,14 +297,14 @@ impl Life {
     /// Rewrites the file `identity` and the markers if they are damaged.
     pub(crate) async fn mend_files(&self) {
         self.stored().await;
-        let record = self.0.life.borrow().record().clone();
+        let record = self.0.lifecycle.borrow().record().clone();
         self.0.directory.mend(record).await;
     }
 
     async fn import(&self, level: u32) -> anyhow::Result<()> {
         let importer = self.0.importer.take();
         let importer = importer.context("this server has nothing to import")?;
-        let own = self.0.life.borrow().settings().clone();
+        let own = self.0.lifecycle.borrow().settings().clone();
         let fill = move |directory: &DataDir, identity: &mut Identity| {
             let ((data, zxid), path) = (importer()?, directory.path());
             let addresses = (own.address, own.clients);
@@ -316,7 +320,7 @@ impl Life {
     }
 
     fn interval(&self) -> Duration {
-        Duration::from_micros(self.0.life.borrow().interval().0)
+        Duration::from_micros(self.0.lifecycle.borrow().interval().0)
     }
 
     pub(crate) async fn keep_ticking(self) {
@@ -366,8 +370,11 @@ impl Life {
     /// Enforces a default budget too, unless the cluster is old enough to have outgrown it. A peer
     /// cannot decide that in its handshake, because it may not have joined the cluster yet.
     pub(crate) fn effective(&self, mut budget: Budget) -> Budget {
-        let life = self.0.life.borrow();
-        budget.is_enforced |= life.record().history().is_some_and(|it| it.limits_memory);
+        let lifecycle = self.0.lifecycle.borrow();
+        budget.is_enforced |= lifecycle
+            .record()
+            .history()
+            .is_some_and(|it| it.limits_memory);
         budget
     }
 
@@ -388,11 +395,11 @@ impl Life {
 
     /// Whether this member waits to be added to a cluster.
     pub(crate) fn is_joining(&self) -> bool {
-        self.0.life.borrow().is_joining()
+        self.0.lifecycle.borrow().is_joining()
     }
 
     pub(crate) fn is_removed(&self) -> bool {
-        self.look(|life, node| node.is_some_and(|node| life.is_removed(node)))
+        self.look(|lifecycle, node| node.is_some_and(|node| lifecycle.is_removed(node)))
     }
 
     /// Notes that this process is taking over from ZooKeeper, or has done so.
@@ -403,29 +410,29 @@ impl Life {
     /// How far the take-over is; `None` unless this process mirrors ZooKeeper or has replaced it.
     pub(crate) fn take_over(&self) -> Option<TakeOver> {
         let switch = self.0.switch.borrow().clone();
-        self.look(|life, node| {
-            let has_ended = matches!(life.task(node?), Task::Watch(_) | Task::Stop);
+        self.look(|lifecycle, node| {
+            let has_ended = matches!(lifecycle.task(node?), Task::Watch(_) | Task::Stop);
             let done = if has_ended { switch? } else { None };
             Some(TakeOver {
-                requested: life.wants_take_over(),
-                obstacles: life.take_over().obstacles.clone(),
-                caveats: life.take_over().caveats.clone(),
-                switching: life.is_switching() || has_ended && done.is_none(),
+                requested: lifecycle.wants_take_over(),
+                obstacles: lifecycle.take_over().obstacles.clone(),
+                caveats: lifecycle.take_over().caveats.clone(),
+                switching: lifecycle.is_switching() || has_ended && done.is_none(),
                 done,
             })
         })
     }
 
     pub(crate) fn is_feeding(&self) -> bool {
-        self.0.life.borrow().take_over().is_feeding
+        self.0.lifecycle.borrow().take_over().is_feeding
     }
 
     /// See [`Lifecycle::check_no_rival`].
     pub(crate) async fn check_no_rival(&self) -> Result<(), String> {
-        while !self.look(|life, _| life.has_looked_for_rivals()) {
+        while !self.look(|lifecycle, _| lifecycle.has_looked_for_rivals()) {
             sleep(self.interval()).await;
         }
-        self.0.life.borrow().check_no_rival()
+        self.0.lifecycle.borrow().check_no_rival()
     }
 }
 

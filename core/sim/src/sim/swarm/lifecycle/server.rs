@@ -51,7 +51,7 @@ pub(super) struct Server {
 /// A process.
 pub(super) struct Run {
     pub(super) id: Uid,
-    pub(super) life: Lifecycle,
+    pub(super) lifecycle: Lifecycle,
     /// The cluster in which its node runs, once that has booted.
     pub(super) cluster: Option<Uid>,
     /// The peers that it dials, besides those in its log.
@@ -88,7 +88,10 @@ impl Server {
 impl World {
     pub(super) fn status(&self, id: NodeId) -> Option<Status> {
         let server = self.server(id);
-        let running = server.run.as_ref().map(|it| it.life.status(self.view(id)));
+        let running = server
+            .run
+            .as_ref()
+            .map(|it| it.lifecycle.status(self.view(id)));
         running.or_else(|| server.refused.clone())
     }
 
@@ -100,19 +103,19 @@ impl World {
         });
         Some(Greeting {
             process,
-            ..run.life.greeting(to, via, self.view(id))
+            ..run.lifecycle.greeting(to, via, self.view(id))
         })
     }
 
     /// Calls the lifecycle of a running server. Its outputs wait for `carry_out`.
-    pub(super) fn with_life<R>(
+    pub(super) fn with_lifecycle<R>(
         &mut self,
         id: NodeId,
         call: impl FnOnce(&mut Lifecycle, Option<View<'_>>) -> R,
     ) -> Option<R> {
         let run = self.servers[id.0 as usize - 1].run.as_mut()?;
         let view = run.cluster.and_then(|it| self.clusters.get(&it)?.node(id));
-        Some(call(&mut run.life, view))
+        Some(call(&mut run.lifecycle, view))
     }
 
     /// Starts a command on a machine that runs none.
@@ -142,7 +145,7 @@ impl World {
         self.log(id, &format!("starts {intent:?} with {:?}", server.listed));
         let run = Run {
             id: Uid(self.rng.next_u64().into()),
-            life: Lifecycle::start(settings, intent.clone(), record, self.entropy(), self.now),
+            lifecycle: Lifecycle::start(settings, intent.clone(), record, self.entropy(), self.now),
             cluster: None,
             known,
             probes: Default::default(),
@@ -198,7 +201,7 @@ impl World {
 
     pub(super) fn tell(&mut self, id: NodeId, input: Input) {
         let now = self.now;
-        self.with_life(id, |life, node| life.handle(now, input, node));
+        self.with_lifecycle(id, |lifecycle, node| lifecycle.handle(now, input, node));
         self.carry_out(id);
     }
 
@@ -212,7 +215,7 @@ impl World {
         loop {
             let server = self.server_mut(id);
             let Some(run) = &mut server.run else { return };
-            let Some(output) = run.life.next_output() else {
+            let Some(output) = run.lifecycle.next_output() else {
                 return self.wake_node(id);
             };
             // Greetings and log lines are so frequent that they would take nearly all crashes.
@@ -228,7 +231,7 @@ impl World {
             match output {
                 Output::Store(record) | Output::Remember(record) => {
                     server.record = Some(record);
-                    if run.life.is_old_copy() && !server.is_old_copy {
+                    if run.lifecycle.is_old_copy() && !server.is_old_copy {
                         let text = format!("server {id} takes itself for an old copy");
                         self.breach(Property::NoHalt, text);
                     }
@@ -258,7 +261,7 @@ impl World {
                 Output::Disconnect => self.disconnect(id),
                 Output::Info(text) | Output::Warn(text) => self.log(id, &text),
                 Output::Stop(why) => {
-                    server.refused = Some(run.life.status(None));
+                    server.refused = Some(run.lifecycle.status(None));
                     if run.cluster.is_some() && !server.is_old_copy {
                         self.breach(Property::NoHalt, format!("server {id} exits: {why}"));
                     }
@@ -294,7 +297,7 @@ impl World {
         };
         let own = Member {
             id,
-            replica: run.life.record().replica.number(),
+            replica: run.lifecycle.record().replica.number(),
             address: address(id),
             clients: String::new(),
             standing: MemberRole::Voter,
@@ -321,9 +324,9 @@ impl World {
             return self.kill(id);
         }
         let mut config = run.config.clone();
-        config.replica = run.life.record().replica.number();
-        config.members = run.life.founding_members();
-        let Some(cluster) = run.life.cluster() else {
+        config.replica = run.lifecycle.record().replica.number();
+        config.members = run.lifecycle.founding_members();
+        let Some(cluster) = run.lifecycle.cluster() else {
             return self.breach(
                 Property::OneHistory,
                 format!("server {id} boots in no cluster"),
@@ -339,7 +342,7 @@ impl World {
             return;
         };
         if now >= run.tick_at {
-            run.tick_at = now + run.life.interval();
+            run.tick_at = now + run.lifecycle.interval();
             self.tell(id, Input::Tick);
             self.dial(id);
             self.ping(id);

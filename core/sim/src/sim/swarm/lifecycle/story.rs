@@ -207,7 +207,9 @@ impl World {
         let has_gone_on = self
             .view(id)
             .is_some_and(|it| zookeeper::copied(it) < zookeeper.zxid);
-        if zookeeper.fence != Fence::Lost && has_gone_on != run.life.late_write_alarm().is_some() {
+        if zookeeper.fence != Fence::Lost
+            && has_gone_on != run.lifecycle.late_write_alarm().is_some()
+        {
             let text = format!("the alarm is wrong: ZooKeeper has later writes: {has_gone_on}");
             self.breach(Property::MirrorHasData, text);
         }
@@ -419,7 +421,7 @@ mod tests {
 
     /// With the small parts of a life, the copy would miss the deadline on the learner's own link.
     #[test]
-    fn a_life_may_end_while_a_distant_learner_receives_a_snapshot() {
+    fn a_run_may_end_while_a_distant_learner_receives_a_snapshot() {
         let live = |world: &mut World| {
             let [founder, learner, ..] = SERVERS;
             world.want_founders(&[founder]);
