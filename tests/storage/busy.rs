@@ -218,18 +218,18 @@ async fn assemble(
         reported: WriteId(0),
     };
     let signals = Arc::clone(&disk.signals);
-    let (driver, hub) = Driver::new(node, clock, 100, signals, lane, Nobody);
+    let (driver, handle) = Driver::new(node, clock, 100, signals, lane, Nobody);
     let data = DataDir::lock(path).expect("a directory of its own");
     let identity = data.identity(id).expect("an identity");
     let site = Rc::new(Site {
         peers: Peers::new(identity, data, &BTreeMap::new(), false, String::new()),
         host_names: Vec::new(),
         request_bytes,
-        hub: OnceCell::from(hub.clone()),
+        hub: OnceCell::from(handle.clone()),
     });
     spawn_local(http::serve(http, site));
     let (words, conf, users) = Default::default();
-    spawn_local(zk::serve(zk, hub, request_bytes, words, conf, users));
+    spawn_local(zk::serve(zk, handle, request_bytes, words, conf, users));
     driver.run().await
 }
 

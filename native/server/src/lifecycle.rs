@@ -64,7 +64,7 @@ struct Shared {
     has_stored: Notify,
     warnings: Warnings,
     /// Absent until the cluster has been formed.
-    hub: RefCell<Option<NodeHandle>>,
+    node: RefCell<Option<NodeHandle>>,
     /// Why this member cannot continue, for the operator.
     refused: OnceCell<String>,
     /// Notified when the node can start, or `refused` is set.
@@ -94,7 +94,7 @@ impl LifecycleDriver {
             waiting_outputs: RefCell::default(),
             has_stored: Notify::new(),
             warnings: Warnings::default(),
-            hub: RefCell::default(),
+            node: RefCell::default(),
             refused: OnceCell::new(),
             news: Notify::new(),
         }))
@@ -120,14 +120,14 @@ impl LifecycleDriver {
     }
 
     /// Reports that the node has started. It must take no step before [`Self::stored`].
-    pub(crate) fn attach(&self, hub: NodeHandle) {
-        self.0.hub.replace(Some(hub));
+    pub(crate) fn attach(&self, node: NodeHandle) {
+        self.0.node.replace(Some(node));
         self.handle(Input::Booted);
     }
 
     /// The node, once the cluster has been formed.
     pub(crate) fn node(&self) -> Option<NodeHandle> {
-        self.0.hub.borrow().clone()
+        self.0.node.borrow().clone()
     }
 
     /// Looks at the node; `None` until the cluster has been formed.
@@ -139,7 +139,7 @@ impl LifecycleDriver {
     pub(crate) fn look<R>(&self, look: impl FnOnce(&Lifecycle, Option<View<'_>>) -> R) -> R {
         let lifecycle = self.0.lifecycle.borrow();
         match self.node() {
-            Some(hub) => hub.with_view(|view| look(&lifecycle, Some(view))),
+            Some(node) => node.with_view(|view| look(&lifecycle, Some(view))),
             None => look(&lifecycle, None),
         }
     }
@@ -189,7 +189,9 @@ impl LifecycleDriver {
     ) -> R {
         let (lifecycle, now) = (&self.0.lifecycle, self.0.clock.now());
         let result = match self.node() {
-            Some(hub) => hub.with_view(|view| change(&mut lifecycle.borrow_mut(), now, Some(view))),
+            Some(node) => {
+                node.with_view(|view| change(&mut lifecycle.borrow_mut(), now, Some(view)))
+            }
             None => change(&mut lifecycle.borrow_mut(), now, None),
         };
         self.carry_out_all();
@@ -258,9 +260,9 @@ impl LifecycleDriver {
             }
             Output::Tell(input) => node()?.hear(input),
             Output::Propose(request) => {
-                let hub = node()?;
+                let handle = node()?;
                 spawn_local(async move {
-                    if let Err(why) = hub.admin(Admin::Reconfigure(request)).await {
+                    if let Err(why) = handle.admin(Admin::Reconfigure(request)).await {
                         tracing::info!("a server has not been added yet: {why}");
                     }
                 });

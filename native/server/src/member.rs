@@ -216,17 +216,17 @@ async fn serve(
             None => reopen_store(&server, &peers, &patience).await,
         };
         let started = start_node(&server, &cluster, store.with_context(unusable)?, &peers);
-        let (driver, hub) = started.await.with_context(unusable)?;
+        let (driver, node) = started.await.with_context(unusable)?;
         patience.set(true);
-        hub.set_limits(server.limits, peers.budget().enforced_share());
-        reload::follow(reloadable, &hub);
-        membership::watch_over(&peers, &hub);
-        peers.lifecycle().attach(hub.clone());
+        node.set_limits(server.limits, peers.budget().enforced_share());
+        reload::follow(reloadable, &node);
+        membership::watch_over(&peers, &node);
+        peers.lifecycle().attach(node.clone());
         // The node must promise nothing that a restart would forget.
         peers.lifecycle().stored().await;
-        anyhow::Ok((driver, hub))
+        anyhow::Ok((driver, node))
     };
-    let (driver, hub) = tokio::select! {
+    let (driver, node) = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
         sentence = peers.lifecycle().refused() => bail!("{sentence}"),
@@ -237,14 +237,19 @@ async fn serve(
     let has_replaced =
         move || lifecycle.look(|lifecycle, _| lifecycle.record().has_replaced_zookeeper());
     spawn_local(old_server::watch(server.data.clone(), has_replaced));
-    warm_up::begin(&peers, &hub, server.ready_wait);
-    spawn_local(http::config_acl::repair(hub.clone()));
-    hub.set_peer_probe(Box::new(peers.clone()));
+    warm_up::begin(&peers, &node, server.ready_wait);
+    spawn_local(http::config_acl::repair(node.clone()));
+    node.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
-    let _ = site.hub.set(hub.clone());
+    let _ = site.hub.set(node.clone());
     let conf = listed_settings(&server, zookeeper.first());
     let (words, users) = (server.words.clone(), server.users.clone());
-    monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
+    monitor.begin(
+        node.clone(),
+        server.node.request_bytes,
+        (words, conf),
+        users,
+    );
     monitor.set_extensions(server.clickhouse_extensions);
     monitor.set_listen_backlog(server.zk_listen_backlog);
     spawn_local(async move {
@@ -255,7 +260,7 @@ async fn serve(
         zookeeper.serve(monitor).await;
     });
 
-    drive(driver, &peers, &patience, (hub, stop)).await
+    drive(driver, &peers, &patience, (node, stop)).await
 }
 
 /// Locks the data directory and starts the lifecycle. The log stays open unless an import may
@@ -327,21 +332,21 @@ async fn start_node(
     let signals = Arc::<DiskStatus>::default();
     let disk = Disk::start(store.wal, store.snapshots, &signals)?;
     let log = disk.inspector();
-    let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.transport());
-    hub.flight()
+    let (driver, node) = Driver::new(node, clock, connections, signals, disk, peers.transport());
+    node.flight()
         .begin(flight_bytes, server.data.join("snapshots"));
     let machine = Rc::new(Machine {
-        hub: hub.clone(),
+        node: node.clone(),
         data: server.data.clone(),
         disk_reserve: server.disk_reserve,
         budget: peers.budget(),
         snapshot: Cell::default(),
     });
-    hub.hear(NodeInput::MemoryShare(machine.budget.enforced_share()));
+    node.hear(NodeInput::MemoryShare(machine.budget.enforced_share()));
     // The first step must know whether the disk is full.
     machine.report_disk_space().await;
     spawn_local(Rc::clone(&machine).report());
-    spawn_local(memory::free_when_quiet(hub.clone()));
+    spawn_local(memory::free_when_quiet(node.clone()));
     let scrubber = Rc::new(Scrubber {
         machine,
         lifecycle: peers.lifecycle().clone(),
@@ -352,8 +357,8 @@ async fn start_node(
     if !server.scrub_interval.is_zero() {
         spawn_local(scrubber.run(server.scrub_interval));
     }
-    backup::start(&server.backups, &cluster.id, &hub);
-    Ok((driver, hub))
+    backup::start(&server.backups, &cluster.id, &node);
+    Ok((driver, node))
 }
 
 /// Runs a member until it is to stop, until the other members refuse it, or until its disk fails.
@@ -361,15 +366,15 @@ async fn drive(
     driver: Driver<Disk, Links>,
     peers: &Peers,
     patience: &Patience,
-    (hub, mut stop): (NodeHandle, StopSignals),
+    (node, mut stop): (NodeHandle, StopSignals),
 ) -> anyhow::Result<()> {
     let mut driving = spawn_local(driver.run());
     let stopped = async {
         stop.next().await;
         service_manager::stopping();
-        peers.send_candidacy(&hub, true);
+        peers.send_candidacy(&node, true);
         let leave = async {
-            leave(&hub).await;
+            leave(&node).await;
             // A store that is cut short is as safe as a crash.
             let _ = timeout(FLUSH_LIMIT, peers.lifecycle().flush()).await;
         };

@@ -18,15 +18,15 @@ use crate::driver::NodeHandle;
 use crate::peer::Peers;
 
 /// Starts the tasks that run for as long as the node does.
-pub(crate) fn watch_over(peers: &Peers, hub: &NodeHandle) {
-    spawn_local(relocation::keep_addresses(peers.clone(), hub.clone()));
-    spawn_local(health::exchange_reports(peers.clone(), hub.clone()));
-    spawn_local(symptoms::keep_sampling(peers.clone(), hub.clone()));
+pub(crate) fn watch_over(peers: &Peers, node: &NodeHandle) {
+    spawn_local(relocation::keep_addresses(peers.clone(), node.clone()));
+    spawn_local(health::exchange_reports(peers.clone(), node.clone()));
+    spawn_local(symptoms::keep_sampling(peers.clone(), node.clone()));
     if peers
         .lifecycle()
         .look(|lifecycle, _| lifecycle.settings().auto_join.is_none())
     {
-        spawn_local(growth::advise_on_growth(peers.clone(), hub.clone()));
+        spawn_local(growth::advise_on_growth(peers.clone(), node.clone()));
     }
 }
 

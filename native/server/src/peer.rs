@@ -264,8 +264,8 @@ impl Transport for Links {
         let plain = shared.encoded.encode(message);
         let bytes = self.compressor.compress(message, plain);
         let queued = lane.push(Data::Binary, bytes, self.peers.queue_share());
-        if !queued && let Some(hub) = shared.lifecycle.node() {
-            hub.peer_lost(to);
+        if !queued && let Some(node) = shared.lifecycle.node() {
+            node.peer_lost(to);
         }
         queued
     }

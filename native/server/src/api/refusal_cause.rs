@@ -20,8 +20,8 @@ const PROVISIONAL: &str = "this new cluster serves clients once a majority of it
      `otterkeeper cluster add`";
 
 /// Explains a refused request.
-pub(crate) fn of_request(hub: &NodeHandle, cause: RefusalCause) -> Option<String> {
-    hub.with_view(|view| {
+pub(crate) fn of_request(node: &NodeHandle, cause: RefusalCause) -> Option<String> {
+    node.with_view(|view| {
         let config = view.settings();
         Some(match cause {
             RefusalCause::DiskFull => {

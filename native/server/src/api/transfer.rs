@@ -38,7 +38,7 @@ impl From<Eviction> for Broken {
 
 /// A connection that has output to write.
 pub(super) struct Sender<'a> {
-    pub(super) hub: &'a NodeHandle,
+    pub(super) node: &'a NodeHandle,
     pub(super) account: &'a Account,
     /// Absent while the node does not know the connection.
     pub(super) conn: Option<ConnId>,
@@ -62,7 +62,7 @@ impl Sender<'_> {
             Some(conn) if buffer.is_backlog() => {
                 let has_made_room =
                     || buffer.was_blocked() && self.socket.is_none_or(Socket::has_room);
-                self.hub.may_send_backlog(conn, has_made_room)
+                self.node.may_send_backlog(conn, has_made_room)
             }
             _ => true,
         };
@@ -76,7 +76,7 @@ impl Sender<'_> {
                         .conn
                         .filter(|_| has_made_room && self.is_alive_by_reading)
                     {
-                        self.hub.touch(conn);
+                        self.node.touch(conn);
                     }
                 }
                 Poll::Pending => {
@@ -92,7 +92,7 @@ impl Sender<'_> {
         }
         window.took(before - unsent);
         if let Some(conn) = self.conn.filter(|_| unsent < before) {
-            self.hub.count_bytes(conn, before - unsent);
+            self.node.count_bytes(conn, before - unsent);
         }
         let output = Output {
             taken: before - unsent,
@@ -109,12 +109,12 @@ impl Sender<'_> {
 /// # Errors
 /// If the request is too long for a client that has not logged in, as a sentence about the client.
 pub(super) fn is_length_allowed(
-    (hub, conn): (&NodeHandle, ConnId),
+    (node, conn): (&NodeHandle, ConnId),
     window: &Window,
     length: usize,
 ) -> Result<bool, String> {
     match check_length(length, window, || {
-        hub.with_view(|view| is_admitted(view, conn))
+        node.with_view(|view| is_admitted(view, conn))
     }) {
         LengthCheck::Allowed => Ok(true),
         LengthCheck::Undecided => Ok(false),

@@ -85,7 +85,7 @@ pub(crate) struct Accepted {
 }
 
 /// Serves one client until its connection ends.
-pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Security>) {
+pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Security>) {
     let Accepted {
         stream,
         tcp,
@@ -95,28 +95,28 @@ pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Secur
         options,
         ticket,
     } = accepted;
-    let _served = hub.serving();
+    let _served = node.serving();
     let _counted = OpenConnection::new(ClientProtocol::WebSocket, is_encrypted);
-    let request_bytes = hub.with_view(|view| view.settings().request_bytes);
-    if hub.is_crowded(&address) {
+    let request_bytes = node.with_view(|view| view.settings().request_bytes);
+    if node.is_crowded(&address) {
         let why = "the client's address has reached the --connections-per-address limit";
         note(Incident::CrowdedAddress, || {
             format!("rejected a connection from {address}: {why}")
         });
         return turn_away(stream, why).await;
     }
-    let out = Rc::new(RefCell::new(Outbox::new(hub.open_window(), options.parts)));
+    let out = Rc::new(RefCell::new(Outbox::new(node.open_window(), options.parts)));
     if options.causes {
         // A node with an outage hangs up before the first frame can choose the encoding.
         out.borrow_mut().encoding = Encoding::Binary;
     }
     let sink = Box::new(Sink {
         out: Rc::clone(&out),
-        hub: hub.clone(),
+        node: node.clone(),
         wants_causes: options.causes,
     });
-    let account = poll_fn(|cx| Poll::Ready(hub.open_account(cx.waker()))).await;
-    let Ok(id) = hub.open(address.clone(), sink) else {
+    let account = poll_fn(|cx| Poll::Ready(node.open_account(cx.waker()))).await;
+    let Ok(id) = node.open(address.clone(), sink) else {
         note(Incident::TooManyConnections, || {
             format!(
                 "rejected a connection from {address}: the server has reached its --connections limit"
@@ -126,11 +126,11 @@ pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Secur
     };
     account.attach(id);
     for identity in ids {
-        hub.identify(id, identity);
+        node.identify(id, identity);
     }
     let mut client = Client {
-        timer: Box::pin(sleep(hub.limits().login)),
-        hub,
+        timer: Box::pin(sleep(node.limits().login)),
+        node,
         security,
         options,
         id,
@@ -153,9 +153,9 @@ pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Secur
         request_bytes: request_bytes as usize,
     };
     let end = poll_fn(|cx| client.poll(cx)).await;
-    client.hub.gone(id);
+    client.node.gone(id);
     if client.out.borrow().closing == Some(CloseReason::Behind) {
-        let applied = client.hub.with_view(|view| view.applied());
+        let applied = client.node.with_view(|view| view.applied());
         client_is_ahead(&address, client.seen, applied);
     }
     // Boxed, or every idle connection would reserve room for its end.
@@ -163,7 +163,7 @@ pub(crate) async fn run(accepted: Accepted, hub: NodeHandle, security: Arc<Secur
 }
 
 struct Client {
-    hub: NodeHandle,
+    node: NodeHandle,
     security: Arc<Security>,
     options: Options,
     id: ConnId,
@@ -215,7 +215,7 @@ impl Client {
             Message::Binary(bytes) => (Encoding::Binary, bytes.len()),
             Message::Pong => {
                 if self.has_session && !self.options.heartbeat {
-                    self.hub.request(self.id, PONG, Request::Ping);
+                    self.node.request(self.id, PONG, Request::Ping);
                 }
                 return Ok(());
             }
@@ -233,8 +233,8 @@ impl Client {
         }
         let request_bytes = self.request_bytes;
         let decode = move || Decoded::of(&message, request_bytes);
-        if length > self.hub.flow().step {
-            self.hub.receiving(length);
+        if length > self.node.flow().step {
+            self.node.receiving(length);
             self.decoding = Some((spawn_blocking(decode), length));
             return Ok(());
         }
@@ -270,7 +270,7 @@ impl Client {
     fn ask(&mut self, held: Held) {
         let mut out = self.out.borrow_mut();
         let reply_bytes = self
-            .hub
+            .node
             .reply_bytes(&held.request)
             .map(|bytes| match out.encoding {
                 // Data that is no text is sent in Base64.
@@ -283,7 +283,7 @@ impl Client {
                 .account
                 .may_read(&out.window, out.buffer.unsent().len(), bytes),
             None if is_write && held.length >= out.window.limits().large => {
-                self.hub.takes_write(self.id, held.length)
+                self.node.takes_write(self.id, held.length)
             }
             None => true,
         };
@@ -294,7 +294,7 @@ impl Client {
         out.window.ask(held.length, reply_bytes);
         drop(out);
         let bytes = held.length + reply_bytes.unwrap_or(0);
-        self.hub
+        self.node
             .submit(self.id, held.id, held.request.into(), bytes);
     }
 
@@ -319,7 +319,7 @@ impl Client {
     /// Refuses a request for its arguments, after the replies to earlier ones.
     fn refuse_in_turn(&self, id: u64, sentence: String) {
         self.out.borrow_mut().window.ask(sentence.len(), None);
-        self.hub.ready_reply(self.id, id, sentence.into(), None);
+        self.node.ready_reply(self.id, id, sentence.into(), None);
     }
 
     /// Judges the credentials that the node cannot. It refuses those that stay as they are.
@@ -356,7 +356,7 @@ impl Client {
             return self.refuse(&error);
         }
         if length >= out.window.limits().large || out.too_long.is_empty() {
-            out.too_long = self.hub.too_long();
+            out.too_long = self.node.too_long();
         }
         if let Request::Connect(connect) = &request {
             out.connecting = true;
@@ -365,7 +365,7 @@ impl Client {
         }
         drop(out);
         for identity in self.screen(&mut request) {
-            self.hub.identify(self.id, identity);
+            self.node.identify(self.id, identity);
         }
         let too_many_parts = || parts::complaint(parts::count(&request), self.request_bytes);
         if let Some(sentence) = paths::complaint(&request).or_else(too_many_parts) {
@@ -373,7 +373,7 @@ impl Client {
         } else if let Some(seen) = seen {
             self.out.borrow_mut().window.ask(length, None);
             let request = NodeRequest::Resume { request, seen };
-            self.hub.submit(self.id, id, request, length);
+            self.node.submit(self.id, id, request, length);
         } else {
             self.ask(Held {
                 id,

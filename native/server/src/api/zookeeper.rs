@@ -46,7 +46,7 @@ type Peer = (String, Rc<RefCell<conn::Outbox>>);
 
 /// State that the connections of one listener share.
 struct Server {
-    hub: NodeHandle,
+    node: NodeHandle,
     words: four_letter_words::Allowed,
     /// Names and passwords for DIGEST-MD5.
     users: Users,
@@ -132,14 +132,14 @@ impl Monitor {
 /// Accepts ZooKeeper's clients as `serve_behind` does, all of them.
 pub async fn serve(
     listener: TcpListener,
-    hub: NodeHandle,
+    node: NodeHandle,
     request_bytes: u32,
     words: four_letter_words::Allowed,
     conf: four_letter_words::Conf,
     users: Users,
 ) {
     let monitor = Monitor::default();
-    monitor.begin(hub, request_bytes, (words, conf), users);
+    monitor.begin(node, request_bytes, (words, conf), users);
     serve_behind(Gate::open(), listener, monitor).await;
 }
 
@@ -148,13 +148,13 @@ impl Monitor {
     /// of that name lists, and `users` the names and passwords for DIGEST-MD5.
     pub(crate) fn begin(
         &self,
-        hub: NodeHandle,
+        node: NodeHandle,
         request_bytes: u32,
         (words, conf): (four_letter_words::Allowed, four_letter_words::Conf),
         users: Users,
     ) {
         let server = Rc::new(Server {
-            hub,
+            node,
             words,
             conf,
             users,
@@ -182,12 +182,12 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
     loop {
         let (stream, mut accepted, ticket) =
             next_unidentified(&listener, Purpose::FourLetterWord, gate.tickets()).await;
-        if server.hub.is_leaving() {
+        if server.node.is_leaving() {
             continue;
         }
         let (gate, server) = (Rc::clone(&gate), Rc::clone(&server));
         spawn_local(async move {
-            let (address, limit) = (accepted.address().to_string(), server.hub.limits().login);
+            let (address, limit) = (accepted.address().to_string(), server.node.limits().login);
             let entered = gate.enter(stream, (&mut accepted, &ticket), limit).await;
             let Some((stream, proof)) = entered else {
                 return;
@@ -229,7 +229,7 @@ impl Server {
 
     /// Removes a closed connection from the node and from the statistics. Further calls have no effect.
     fn forget(&self, id: ConnId) {
-        self.hub.gone(id);
+        self.node.gone(id);
         if let Some((_, out)) = self.connections.borrow_mut().remove(&id) {
             let (out, (received, sent)) = (out.borrow(), self.past.get());
             self.past

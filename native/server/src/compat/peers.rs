@@ -62,9 +62,9 @@ impl Peers {
     }
 
     /// Sets the node that receives the messages.
-    pub fn attach(&self, hub: NodeHandle) {
-        membership::watch_over(self, &hub);
-        self.lifecycle().attach(hub);
+    pub fn attach(&self, node: NodeHandle) {
+        membership::watch_over(self, &node);
+        self.lifecycle().attach(node);
     }
 
     /// Waits until this server belongs to a cluster.

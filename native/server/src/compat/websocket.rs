@@ -13,7 +13,7 @@ use crate::driver::NodeHandle;
 const PIPE_BYTES: usize = 64 << 10;
 
 /// Serves one client until its connection ends.
-pub async fn serve_websocket(socket: WebSocket, hub: NodeHandle, address: String) {
+pub async fn serve_websocket(socket: WebSocket, node: NodeHandle, address: String) {
     let (ours, theirs) = duplex(PIPE_BYTES);
     let accepted = Accepted {
         stream: Box::new(theirs),
@@ -31,7 +31,7 @@ pub async fn serve_websocket(socket: WebSocket, hub: NodeHandle, address: String
             _ = to_client(frames, sink) => {}
         }
     };
-    let mut server = core::pin::pin!(run(accepted, hub, Default::default()));
+    let mut server = core::pin::pin!(run(accepted, node, Default::default()));
     tokio::select! {
         biased;
         () = relay => server.await,

@@ -20,7 +20,7 @@ use crate::telemetry::incidents::Incident;
 
 /// One connection's account. Dropping it releases everything.
 pub(crate) struct Account {
-    hub: NodeHandle,
+    node: NodeHandle,
     id: AccountId,
     task: Rc<Task>,
     /// Whether the core may know of output or input. Most reports are of nothing, and stop here.
@@ -64,7 +64,7 @@ impl NodeHandle {
         });
         ledger.tasks.insert(id, Rc::clone(&task));
         Account {
-            hub: self.clone(),
+            node: self.clone(),
             id,
             task,
             has_output: Cell::new(false),
@@ -110,7 +110,7 @@ impl NodeHandle {
 impl Account {
     /// Charges the events that the node holds for this connection to this account.
     pub(crate) fn attach(&self, conn: ConnId) {
-        if let Some(client) = self.hub.0.clients.borrow_mut().get_mut(&conn) {
+        if let Some(client) = self.node.0.clients.borrow_mut().get_mut(&conn) {
             client.account = Some(self.id);
         }
     }
@@ -124,7 +124,7 @@ impl Account {
     /// `bytes` now. If not, it must ask again when it is woken, or has sent something.
     #[inline]
     pub(crate) fn may_read(&self, window: &Window, unsent: usize, bytes: usize) -> bool {
-        let now = || self.hub.now();
+        let now = || self.node.now();
         self.admit_read(bytes, window.limits(), |accounts| {
             accounts.may_read(self.id, window, unsent, bytes, now)
         })
@@ -133,8 +133,8 @@ impl Account {
     /// Like [`Self::may_read`], for a connection that has one request at a time. The bytes count as
     /// expected until the next report.
     pub(crate) fn may_build(&self, bytes: usize) -> bool {
-        self.admit_read(bytes, &self.hub.flow(), |accounts| {
-            accounts.may_build(self.id, bytes, 0, || self.hub.now())
+        self.admit_read(bytes, &self.node.flow(), |accounts| {
+            accounts.may_build(self.id, bytes, 0, || self.node.now())
         })
     }
 
@@ -146,10 +146,10 @@ impl Account {
         ask: impl FnOnce(&mut Accounts) -> bool,
     ) -> bool {
         let is_large = bytes >= limits.large;
-        if self.is_read_waiting() || is_large && !self.hub.0.turns.take(bytes, &self.task.waker) {
+        if self.is_read_waiting() || is_large && !self.node.0.turns.take(bytes, &self.task.waker) {
             return false;
         }
-        let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
+        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
         let is_admitted = ask(accounts);
         if self.was_read_refused.replace(!is_admitted) && is_admitted {
             accounts.stop_waiting(self.id);
@@ -166,7 +166,7 @@ impl Account {
     /// Gives up the read that waits, if there is one.
     pub(crate) fn stop_waiting(&self) {
         if self.was_read_refused.replace(false) {
-            let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
+            let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
             accounts.stop_waiting(self.id);
             self.ring_if_contended(accounts);
         }
@@ -175,7 +175,7 @@ impl Account {
     /// Whether the next read waits for other connections, which can take long.
     #[inline]
     pub(crate) fn is_read_waiting(&self) -> bool {
-        let ledger = &self.hub.0.ledger;
+        let ledger = &self.node.0.ledger;
         self.was_read_refused.get() && ledger.borrow().accounts.is_read_waiting(self.id)
     }
 
@@ -194,16 +194,16 @@ impl Account {
         output.taken = (output.taken + before).saturating_sub(queued.unwrap_or(0));
         output.awaits_server =
             queued.map_or_else(|| socket.is_some_and(Socket::has_room), |it| it == 0);
-        let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
-        accounts.report_output(self.id, output, self.hub.now());
+        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+        accounts.report_output(self.id, output, self.node.now());
         self.ring_if_contended(accounts);
     }
 
     /// Whether more may be read of a request that has this length in all. If not, the task is woken
     /// for its turn.
     pub(crate) fn may_receive(&self, length: usize) -> bool {
-        let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
-        let may_receive = accounts.may_receive(self.id, length, || self.hub.now());
+        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+        let may_receive = accounts.may_receive(self.id, length, || self.node.now());
         if !may_receive {
             self.ring_if_contended(accounts);
         }
@@ -214,8 +214,8 @@ impl Account {
     /// How many bytes to read at once, if `usual` is enough for speed and the present request lacks
     /// `missing`. Whatever comes after that request may have to be kept.
     pub(crate) fn read_size(&self, usual: usize, missing: usize) -> usize {
-        if self.hub.0.ledger.borrow().accounts.is_input_tight() {
-            missing.max(self.hub.flow().large).min(usual)
+        if self.node.0.ledger.borrow().accounts.is_input_tight() {
+            missing.max(self.node.flow().large).min(usual)
         } else {
             usual
         }
@@ -225,8 +225,8 @@ impl Account {
     pub(crate) fn report_input(&self, input: Input) {
         if (input.bytes > 0 || input.awaits_client || self.has_input.get()) && self.check().is_ok()
         {
-            let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
-            accounts.report_input(self.id, input, self.hub.now());
+            let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+            accounts.report_input(self.id, input, self.node.now());
             self.has_input
                 .set(input.bytes > 0 || input.awaits_client || accounts.is_receiving(self.id));
         }
@@ -238,21 +238,21 @@ impl Account {
         if !self.has_input.replace(false) {
             return;
         }
-        let accounts = &mut self.hub.0.ledger.borrow_mut().accounts;
+        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
         accounts.finish_request(self.id);
         self.ring_if_contended(accounts);
     }
 
     fn ring_if_contended(&self, accounts: &Accounts) {
         if accounts.is_contended() {
-            self.hub.0.disk.bell.notify_one();
+            self.node.0.disk.bell.notify_one();
         }
     }
 }
 
 impl Drop for Account {
     fn drop(&mut self) {
-        let mut ledger = self.hub.0.ledger.borrow_mut();
+        let mut ledger = self.node.0.ledger.borrow_mut();
         ledger.tasks.remove(&self.id);
         ledger.accounts.forget(self.id);
         self.ring_if_contended(&ledger.accounts);

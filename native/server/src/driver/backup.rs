@@ -111,7 +111,7 @@ pub(crate) fn warning() -> Option<String> {
 }
 
 /// Starts making backups of this member, if the schedule names a directory.
-pub(crate) fn start(schedule: &Schedule, cluster: &RandomId, hub: &NodeHandle) {
+pub(crate) fn start(schedule: &Schedule, cluster: &RandomId, node: &NodeHandle) {
     let Some(directory) = &schedule.directory else {
         return;
     };
@@ -122,12 +122,12 @@ pub(crate) fn start(schedule: &Schedule, cluster: &RandomId, hub: &NodeHandle) {
         last_good: None,
         error: None,
     });
-    let member = hub.with_view(|view| view.id());
+    let member = node.with_view(|view| view.id());
     let archive = Archive::new(directory, &cluster.to_string(), member, schedule.keep);
-    spawn_local(run(archive, schedule.interval, hub.clone()));
+    spawn_local(run(archive, schedule.interval, node.clone()));
 }
 
-async fn run(archive: Archive, interval: Duration, hub: NodeHandle) {
+async fn run(archive: Archive, interval: Duration, node: NodeHandle) {
     let earlier = archive.clone();
     // If the directory cannot be read, the first backup says so.
     let last_good = in_background(move || earlier.last_good(SystemTime::now())).await;
@@ -137,10 +137,10 @@ async fn run(archive: Archive, interval: Duration, hub: NodeHandle) {
         let now = SystemTime::now();
         let age = progress().and_then(|progress| progress.age(now));
         // A member that is cut off or catching up would pass off old data as a fresh backup.
-        if age.is_some_and(|age| age < interval) || hub.with_view(|view| view.outage().is_some()) {
+        if age.is_some_and(|age| age < interval) || node.with_view(|view| view.outage().is_some()) {
             continue;
         }
-        let (meta, machine) = hub.with_view(|view| view.frozen());
+        let (meta, machine) = node.with_view(|view| view.frozen());
         let archive = archive.clone();
         let save = move || {
             let _copy = TreeCopy::begin();

@@ -24,7 +24,7 @@ impl PauseTimer {
     pub(crate) fn poll(
         &mut self,
         cx: &mut Context<'_>,
-        (hub, conn): (&NodeHandle, ConnId),
+        (node, conn): (&NodeHandle, ConnId),
         socket: Option<Socket>,
         timeout_ms: u32,
         has_backlog: bool,
@@ -41,9 +41,9 @@ impl PauseTimer {
                 has_backlog,
                 unread: socket.map_or(0, Socket::unread) as usize,
             };
-            if self.liveness.check(paused, &hub.flow()) {
-                hub.touch(conn);
-                hub.0.disk.bell.notify_one();
+            if self.liveness.check(paused, &node.flow()) {
+                node.touch(conn);
+                node.0.disk.bell.notify_one();
             }
         }
     }

@@ -28,7 +28,7 @@ pub(crate) struct Totals {
 }
 
 impl Totals {
-    pub(crate) fn read(hub: &NodeHandle) -> Self {
+    pub(crate) fn read(node: &NodeHandle) -> Self {
         let of = |operation: Operation| operation.durations();
         let changes = [
             Operation::Create,
@@ -38,7 +38,7 @@ impl Totals {
         ];
         let read_times = Tally::of(&[of(Operation::Read), of(Operation::Sync)]);
         Self {
-            reads: hub.reads_among(read_times.all),
+            reads: node.reads_among(read_times.all),
             read_times,
             writes: Tally::of(&changes.map(of)),
             syncs: Tally::of(&[&LOG_WRITES as &Durations]),
@@ -99,17 +99,17 @@ pub(crate) struct Figures {
 
 impl Figures {
     /// Adds the sample of the time since the last call. `now_ms` is the date.
-    pub(crate) fn sample(&mut self, hub: Option<&NodeHandle>, now_ms: u64) {
+    pub(crate) fn sample(&mut self, node: Option<&NodeHandle>, now_ms: u64) {
         let now = Instant::now();
-        let present = hub.map(|hub| (now, Totals::read(hub)));
-        let sample = hub.zip(present).map(|(hub, (now, totals))| {
+        let present = node.map(|node| (now, Totals::read(node)));
+        let sample = node.zip(present).map(|(node, (now, totals))| {
             // The first sample begins with the node.
             let (since, earlier) = self.last.unwrap_or((now - EVERY, Totals::default()));
             let passed = now.duration_since(since);
             self.skip(passed);
             let seconds = passed.as_secs_f64();
             Sample {
-                sessions: hub.with_view(|view| view.machine().session_count()),
+                sessions: node.with_view(|view| view.machine().session_count()),
                 memory_bytes: Usage::read().memory_bytes,
                 ..Sample::between(&earlier, &totals, seconds)
             }

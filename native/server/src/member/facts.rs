@@ -26,7 +26,7 @@ use crate::telemetry::log_limit::Warnings;
 const REPORT_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct Machine {
-    pub(super) hub: NodeHandle,
+    pub(super) node: NodeHandle,
     pub(super) data: PathBuf,
     pub(super) disk_reserve: u64,
     pub(super) budget: Budget,
@@ -51,7 +51,7 @@ impl Machine {
             self.report_disk_space().await;
             // Lets the node take the report.
             yield_now().await;
-            self.hub.with_view(|view| {
+            self.node.with_view(|view| {
                 logged.log_failed_transfer(view);
                 logged.log_verdicts(&self, view);
                 logged.log_snapshots(view);
@@ -62,7 +62,7 @@ impl Machine {
     }
 
     pub(super) async fn report_disk_space(&self) {
-        let in_force = self.hub.with_view(|view| Some(view.snapshot()?.last));
+        let in_force = self.node.with_view(|view| Some(view.snapshot()?.last));
         let (data, (measured, length)) = (self.data.clone(), self.snapshot.get());
         let measure = move || {
             let length = if measured == in_force {
@@ -83,7 +83,7 @@ impl Machine {
         space.reusable = reusable_bytes();
         space.reserve = self.disk_reserve;
         space.snapshot_file = length;
-        self.hub.hear(NodeInput::DiskSpace(space));
+        self.node.hear(NodeInput::DiskSpace(space));
     }
 }
 

@@ -61,7 +61,7 @@ impl Scrubber {
         self.machine.report_disk_space().await;
         let damage = found();
         self.reported.set(damage);
-        self.machine.hub.hear(NodeInput::Damage(damage));
+        self.machine.node.hear(NodeInput::Damage(damage));
     }
 
     async fn has_directory(&self) -> bool {
@@ -109,7 +109,7 @@ impl Scrubber {
     }
 
     async fn check_snapshot(&self) -> Option<()> {
-        let in_force = || self.machine.hub.with_view(|view| view.snapshot().cloned());
+        let in_force = || self.machine.node.with_view(|view| view.snapshot().cloned());
         let meta = in_force()?;
         let last = meta.last;
         if let Some(sentence) = self
@@ -129,20 +129,20 @@ impl Scrubber {
     /// Reports the damage, and waits until a new snapshot is in force. Returns `None` if there is
     /// no room for it, or if the disk fails to store it.
     async fn await_repair(&self) -> Option<()> {
-        let hub = &self.machine.hub;
+        let node = &self.machine.node;
         self.has_directory().await.then_some(())?;
         let restore_folders = |data: &Path| create_folders(data, &["log", "snapshots"]);
         self.in_background(restore_folders).await?.ok()?;
 
-        let (applied, before) = hub.with_view(|view| (view.applied(), snapshot_health(view)));
+        let (applied, before) = node.with_view(|view| (view.applied(), snapshot_health(view)));
         self.report().await;
         let is_done = || {
-            hub.with_view(|view| {
+            node.with_view(|view| {
                 snapshot_health(view).saved > before.saved
                     && view.snapshot().is_some_and(|it| it.last.index >= applied)
             })
         };
-        until(|| is_done() || hub.with_view(snapshot_health).failures > before.failures).await;
+        until(|| is_done() || node.with_view(snapshot_health).failures > before.failures).await;
         is_done().then_some(())
     }
 

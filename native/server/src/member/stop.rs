@@ -45,19 +45,19 @@ impl StopSignals {
 }
 
 /// Hands over the leadership, sends the clients to the other members, and lets the disk reach what these clients saw.
-pub(super) async fn leave(hub: &NodeHandle) {
-    let has_led = hand_over(hub).await;
-    let clients = hub.send_clients_away().await;
+pub(super) async fn leave(node: &NodeHandle) {
+    let has_led = hand_over(node).await;
+    let clients = node.send_clients_away().await;
     if 0 < clients {
         tracing::info!("disconnected {clients} clients so that they reconnect to other members");
     }
     // The leader may have handed over just before it learnt that this member is stopping.
     if !has_led {
-        hand_over(hub).await;
+        hand_over(node).await;
     }
-    let applied = hub.with_view(|view| view.applied());
+    let applied = node.with_view(|view| view.applied());
     let synced = async {
-        while hub.with_view(|view| view.durable()) < applied {
+        while node.with_view(|view| view.durable()) < applied {
             sleep(DISK_POLL).await;
         }
     };

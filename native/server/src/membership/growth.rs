@@ -14,11 +14,11 @@ use crate::telemetry::log_limit::Warnings;
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// Logs once how the peer list differs from the members, and keeps naming the servers that wait.
-pub(super) async fn advise_on_growth(peers: Peers, hub: NodeHandle) {
+pub(super) async fn advise_on_growth(peers: Peers, node: NodeHandle) {
     let (warnings, mut has_compared) = (Warnings::default(), false);
     loop {
         sleep(CHECK_EVERY).await;
-        let is_settled = hub.with_view(|view| {
+        let is_settled = node.with_view(|view| {
             view.outage().is_none() && view.machine().members().pending().is_none()
         });
         if !is_settled

@@ -26,23 +26,23 @@ struct Absence {
     is_logged: bool,
 }
 
-pub(super) async fn exchange_reports(peers: Peers, hub: NodeHandle) {
+pub(super) async fn exchange_reports(peers: Peers, node: NodeHandle) {
     let (warnings, mut absent) = (Warnings::default(), BTreeMap::new());
     loop {
         sleep(REPORT_EVERY).await;
-        hub.hear(NodeInput::PeerReports(peers.reports()));
-        hub.notify(NodeInput::ProbeLeader);
-        let (is_corrupt, rejected) = hub.with_view(|view| {
+        node.hear(NodeInput::PeerReports(peers.reports()));
+        node.notify(NodeInput::ProbeLeader);
+        let (is_corrupt, rejected) = node.with_view(|view| {
             let is_corrupt = snapshot_health(view).mismatch.is_some();
             (is_corrupt, rejected_snapshot(view))
         });
-        peers.send_candidacy(&hub, hub.is_leaving());
+        peers.send_candidacy(&node, node.is_leaving());
         peers.send_suspicions(|id| Suspicion {
             is_corrupt,
             rejected: rejected.and_then(|(from, index)| (from == id).then_some(index.0)),
         });
         log_absences(&peers, &mut absent, &warnings);
-        if let Some(sentence) = hub.with_view(|view| distance_warning(&peers, view)) {
+        if let Some(sentence) = node.with_view(|view| distance_warning(&peers, view)) {
             warnings.warn_of("distance", &sentence);
         }
     }

@@ -18,10 +18,10 @@ use crate::peer::{Contact, Peers};
 const COMPARE_EVERY: Duration = Duration::from_secs(1);
 
 /// Brings the addresses in the configuration up to date for as long as it is polled.
-pub(super) async fn keep_addresses(peers: Peers, hub: NodeHandle) {
+pub(super) async fn keep_addresses(peers: Peers, node: NodeHandle) {
     loop {
         sleep(COMPARE_EVERY).await;
-        let Some((version, members)) = hub.with_view(|view| entrusted(&view)) else {
+        let Some((version, members)) = node.with_view(|view| entrusted(&view)) else {
             continue;
         };
         let mut joining = Vec::new();
@@ -44,7 +44,7 @@ pub(super) async fn keep_addresses(peers: Peers, hub: NodeHandle) {
         let version = Some(version);
         let request = Admin::Reconfigure(Reconfigure { version, change });
         // Another member may have been faster. What is left is found by the next comparison.
-        if let Err(why) = hub.admin(request).await {
+        if let Err(why) = node.admin(request).await {
             tracing::debug!("the new addresses were not applied: {why}");
         }
     }

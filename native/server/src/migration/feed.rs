@@ -86,8 +86,8 @@ impl Feed {
     fn submit(&self, request: Mirror) -> io::Result<Result<(), String>> {
         let (sender, outcome) = mpsc::channel();
         self.ask(|peers| {
-            if let Some(hub) = peers.lifecycle().node() {
-                spawn_local(async move { sender.send(hub.admin(Admin::Mirror(request)).await) });
+            if let Some(node) = peers.lifecycle().node() {
+                spawn_local(async move { sender.send(node.admin(Admin::Mirror(request)).await) });
             }
         })?;
         outcome.recv().map_err(stopping)

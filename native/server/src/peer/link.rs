@@ -381,7 +381,7 @@ impl Peers {
         };
         // Closing the link to a leader that is busy with a large entry would cause an election.
         let stall = || match self.lifecycle().node() {
-            Some(hub) => Duration::from_micros(hub.with_view(|view| view.expected_stall()).0),
+            Some(node) => Duration::from_micros(node.with_view(|view| view.expected_stall()).0),
             None => Duration::ZERO,
         };
         let received = Cell::new(true);
@@ -400,8 +400,8 @@ impl Peers {
         if is_control && !lane.up.get() {
             self.lifecycle().tell(Input::Unlinked(from));
         }
-        if let Some(hub) = self.lifecycle().node() {
-            hub.peer_lost(from);
+        if let Some(node) = self.lifecycle().node() {
+            node.peer_lost(from);
         }
     }
 
@@ -422,8 +422,8 @@ impl Peers {
             match frame {
                 Frame::Binary(bytes) => match decode(bytes) {
                     Ok(message) => {
-                        if let Some(hub) = self.lifecycle().node() {
-                            hub.receive(from, message);
+                        if let Some(node) = self.lifecycle().node() {
+                            node.receive(from, message);
                         }
                     }
                     Err(error) => {

@@ -68,10 +68,10 @@ impl Peers {
 
     /// What this member tells its peers.
     pub(super) fn pulse(&self) -> Option<Pulse> {
-        let hub = self.lifecycle().node()?;
+        let handle = self.lifecycle().node()?;
         Some(Pulse {
-            now: hub.now(),
-            lacks_room: hub.with_view(|view| verdicts(view).lacks_room),
+            now: handle.now(),
+            lacks_room: handle.with_view(|view| verdicts(view).lacks_room),
             acknowledged: self
                 .lifecycle()
                 .update(|lifecycle, _, node| Some(lifecycle.share_acknowledged(node?)))?,
@@ -82,8 +82,8 @@ impl Peers {
     pub(super) fn felt(&self, from: NodeId, pulse: &Pulse) {
         let Some(peer) = self.peer(from) else { return };
         peer.lacks_room.set(pulse.lacks_room);
-        if let Some(hub) = self.lifecycle().node() {
-            let own = hub.now();
+        if let Some(handle) = self.lifecycle().node() {
+            let own = handle.now();
             peer.clock.set(Some(
                 pulse.now.0.cast_signed().wrapping_sub(own.0.cast_signed()),
             ));

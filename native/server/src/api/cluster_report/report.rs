@@ -34,7 +34,7 @@ pub(super) type Summarize = fn(&Peers, &NodeHandle) -> Summary;
 
 pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
     let node = peers.lifecycle().node();
-    let report = node.map(|hub| of_node(peers, &hub, summarize(peers, &hub)));
+    let report = node.map(|handle| of_node(peers, &handle, summarize(peers, &handle)));
     let state = match report {
         Some(_) => State::Running,
         None => state_without_node(peers),
@@ -42,11 +42,11 @@ pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
     Answer { state, report }
 }
 
-fn of_node(peers: &Peers, hub: &NodeHandle, status: Summary) -> Report {
-    let (totals, usage) = (Totals::read(hub), Usage::read());
-    let (connections, changes) = (hub.connections(), changes(&hub.role_changes()));
+fn of_node(peers: &Peers, node: &NodeHandle, status: Summary) -> Report {
+    let (totals, usage) = (Totals::read(node), Usage::read());
+    let (connections, changes) = (node.connections(), changes(&node.role_changes()));
     let lifecycle = Some(lifecycle(peers));
-    hub.with_view(|view| Report {
+    node.with_view(|view| Report {
         lifecycle,
         version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         role: Some(role_name(view.role())),
@@ -82,9 +82,9 @@ fn of_node(peers: &Peers, hub: &NodeHandle, status: Summary) -> Report {
         status: Some(Box::new(status)),
         links: links(&view, peers),
         changes: Some(changes),
-        uptime_ms: Some(hub.uptime().as_millis() as u64),
-        load: Some(hub.activity().total(Instant::now())),
-        troubles: hub.troubles().recent(Instant::now()),
+        uptime_ms: Some(node.uptime().as_millis() as u64),
+        load: Some(node.activity().total(Instant::now())),
+        troubles: node.troubles().recent(Instant::now()),
     })
 }
 

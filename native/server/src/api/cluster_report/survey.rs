@@ -89,7 +89,7 @@ impl Survey {
                 () = sleep_until(next), if !viewers.is_empty() => {
                     next = tokio::time::Instant::now() + LOOK_EVERY;
                     let state = self.look().await;
-                    let is_leaving = self.peers.lifecycle().node().is_some_and(|hub| hub.is_leaving());
+                    let is_leaving = self.peers.lifecycle().node().is_some_and(|node| node.is_leaving());
                     viewers.retain(|viewer| !is_leaving && viewer.take(&state));
                     continue;
                 }
@@ -118,7 +118,7 @@ impl Survey {
     /// Asks all members, and puts their answers together.
     async fn look(&mut self) -> Bytes {
         let state = match self.peers.lifecycle().node() {
-            Some(hub) => self.of_cluster(&hub).await,
+            Some(node) => self.of_cluster(&node).await,
             None => Cluster {
                 waits_for: self.peers.lifecycle().waits_for(),
                 ..self.without_members(state_without_node(&self.peers))
@@ -140,9 +140,9 @@ impl Survey {
         }
     }
 
-    async fn of_cluster(&mut self, hub: &NodeHandle) -> Cluster {
+    async fn of_cluster(&mut self, node: &NodeHandle) -> Cluster {
         let own = self.peers.own_id();
-        let members = hub.with_view(|view| view.configuration().members().to_vec());
+        let members = node.with_view(|view| view.configuration().members().to_vec());
         let is_other = |id: NodeId| id != own && members.iter().any(|member| member.id == id);
         self.asked.retain(|id, _| is_other(*id));
         for member in members.iter().filter(|member| member.id != own) {
@@ -167,7 +167,7 @@ impl Survey {
         };
         let mut cluster = Cluster {
             cluster: self.peers.lifecycle().cluster(),
-            settings: Some(hub.with_view(|view| settings(&view))),
+            settings: Some(node.with_view(|view| settings(&view))),
             members,
             ..self.without_members(state)
         };

@@ -14,18 +14,18 @@ use crate::peer::Peers;
 
 const POLL: Duration = Duration::from_millis(100);
 
-pub(crate) fn begin(peers: &Peers, hub: &NodeHandle, limit: Duration) {
+pub(crate) fn begin(peers: &Peers, node: &NodeHandle, limit: Duration) {
     if limit.is_zero() {
         return;
     }
-    let (peers, hub) = (peers.clone(), hub.clone());
+    let (peers, node) = (peers.clone(), node.clone());
     peers.is_warming_up().set(true);
     spawn_local(async move {
-        while hub.with_view(|view| view.outage().is_some()) {
+        while node.with_view(|view| view.outage().is_some()) {
             sleep(POLL).await;
         }
         let wait = async {
-            while misses_a_voter(&peers, &hub).await {
+            while misses_a_voter(&peers, &node).await {
                 sleep(POLL).await;
             }
         };
@@ -40,8 +40,8 @@ pub(crate) fn begin(peers: &Peers, hub: &NodeHandle, limit: Duration) {
 }
 
 /// A voter that nobody reaches is down, and waiting for it would only keep clients away.
-async fn misses_a_voter(peers: &Peers, hub: &NodeHandle) -> bool {
-    let voters = hub.with_view(|view| view.voters().to_vec());
+async fn misses_a_voter(peers: &Peers, node: &NodeHandle) -> bool {
+    let voters = node.with_view(|view| view.voters().to_vec());
     let (reached, missed): (Vec<NodeId>, Vec<NodeId>) = voters
         .into_iter()
         .filter(|id| *id != peers.own_id())

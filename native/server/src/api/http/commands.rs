@@ -151,14 +151,14 @@ fn answer(name: &str, word: &str, site: &Site, monitor: &Monitor) -> Option<Valu
         "zabstate" => return Some(site.hub.get()?.with_view(ensemble::zabstate)),
         _ => monitor.reset(word),
     }
-    let (hub, facts) = (site.hub.get()?, monitor.facts(word)?);
+    let (node, facts) = (site.hub.get()?, monitor.facts(word)?);
     Some(match name {
-        "leader" => hub.with_view(ensemble::leader),
-        "observers" => hub.with_view(ensemble::observers),
-        "voting_view" => hub.with_view(ensemble::voting_view),
+        "leader" => node.with_view(ensemble::leader),
+        "observers" => node.with_view(ensemble::observers),
+        "voting_view" => node.with_view(ensemble::voting_view),
         "configuration" => fields::configuration(&facts, monitor.listen_backlog()),
         "monitor" => fields::monitor(monitor),
-        "server_stats" | "stats" => fields::stats(word, &facts, hub.proposal_bytes()),
+        "server_stats" | "stats" => fields::stats(word, &facts, node.proposal_bytes()),
         _ => fields::of_word(word, &facts),
     })
 }

@@ -58,21 +58,21 @@ pub(super) fn writers(machine: &Machine, shows_names: bool) -> Vec<String> {
 
 /// Makes the znode read-only if an import by 0.1.1 or 0.1.2 left it open, so that any client could
 /// make itself an administrator. The repair is an ordinary `setACL`, which every release applies.
-pub(crate) async fn repair(hub: NodeHandle) {
-    while !hub.with_view(|view| view.machine().initialised()) {
+pub(crate) async fn repair(node: NodeHandle) {
+    while !node.with_view(|view| view.machine().initialised()) {
         sleep(POLL).await;
     }
-    while hub.with_view(is_as_imported) {
-        if hub.with_view(|view| view.outage().is_some() || view.machine().is_mirror()) {
+    while node.with_view(is_as_imported) {
+        if node.with_view(|view| view.outage().is_some() || view.machine().is_mirror()) {
             sleep(POLL).await;
             continue;
         }
-        match make_read_only(&hub).await {
+        match make_read_only(&node).await {
             Ok(()) => {
                 tracing::warn!("/zookeeper/config was open to everyone, and is now read-only")
             }
             // Another member was faster.
-            Err(_) if !hub.with_view(is_as_imported) => {}
+            Err(_) if !node.with_view(is_as_imported) => {}
             Err(Refusal { message, .. }) => {
                 tracing::warn!("cannot make /zookeeper/config read-only yet: {message}");
                 sleep(RETRY_PAUSE).await;
@@ -87,9 +87,9 @@ fn is_as_imported(view: View<'_>) -> bool {
         && znode.is_some_and(|it| it.acl.is_none() && it.stat.aversion == 0)
 }
 
-async fn make_read_only(hub: &NodeHandle) -> Result<(), Refusal> {
+async fn make_read_only(node: &NodeHandle) -> Result<(), Refusal> {
     // `enforce-auth` applies to this session too.
-    let schemes = hub.with_view(|view| view.settings().enforce_auth.clone());
+    let schemes = node.with_view(|view| view.settings().enforce_auth.clone());
     let own = |scheme| Identity {
         scheme,
         id: "otterkeeper".into(),
@@ -105,7 +105,7 @@ async fn make_read_only(hub: &NodeHandle) -> Result<(), Refusal> {
         // An ACL that an operator sets meanwhile takes precedence.
         version: 0,
     };
-    let mut session = Visit::open(hub.clone(), caller).await?;
+    let mut session = Visit::open(node.clone(), caller).await?;
     let reply = session.call(Request::Write(set_acl)).await;
     session.leave();
     reply?

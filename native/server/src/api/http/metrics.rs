@@ -51,11 +51,11 @@ pub(super) fn metrics_of(
     process(site, &mut metrics);
     upkeep::put(&mut metrics);
     upkeep::put_damage(&mut metrics);
-    if let Some(hub) = site.hub.get() {
-        counters(hub, &mut metrics);
-        health::put(hub, &site.peers, failure_tolerance, &mut metrics);
-        upkeep::put_connections(hub, &site.peers, &mut metrics);
-        hub.with_view(|view| {
+    if let Some(node) = site.hub.get() {
+        counters(node, &mut metrics);
+        health::put(node, &site.peers, failure_tolerance, &mut metrics);
+        upkeep::put_connections(node, &site.peers, &mut metrics);
+        node.with_view(|view| {
             state(view, &mut metrics);
             upkeep::put_history(&site.peers, view, &mut metrics);
             upkeep::put_memory(site.peers.budget(), view, &mut metrics);
@@ -241,20 +241,20 @@ fn process(site: &Site, metrics: &mut Metrics) {
             metrics.sample(name, &labels, count(incident));
         }
     }
-    let counts = |hub: &NodeHandle| hub.with_view(|view| disconnected(view).to_vec());
+    let counts = |node: &NodeHandle| node.with_view(|view| disconnected(view).to_vec());
     for (reason, count) in by_reason(&site.hub.get().map(counts).unwrap_or_default()) {
         metrics.sample(name, &format!("{{reason=\"{reason}\"}}"), count);
     }
 }
 
-fn counters(hub: &NodeHandle, metrics: &mut Metrics) {
+fn counters(node: &NodeHandle, metrics: &mut Metrics) {
     metrics.put(
         "gauge",
         "step_delay_max_seconds",
         "Longest time by which a step of the event loop started late, in the last one to two minutes.",
-        Duration::from_micros(hub.longest_step_delay().0).as_secs_f64(),
+        Duration::from_micros(node.longest_step_delay().0).as_secs_f64(),
     );
-    let counters = hub.counters();
+    let counters = node.counters();
     for (name, help, value) in [
         (
             "steps_total",
@@ -295,7 +295,7 @@ fn counters(hub: &NodeHandle, metrics: &mut Metrics) {
         metrics.put("counter", name, help, value);
     }
     let help = "Open client connections.";
-    metrics.put("gauge", "connections", help, hub.connections());
+    metrics.put("gauge", "connections", help, node.connections());
 }
 
 fn state(view: View<'_>, metrics: &mut Metrics) {

@@ -33,6 +33,7 @@ pub struct Site {
     /// Limit on the size of a client request in bytes.
     pub request_bytes: u32,
     /// Handle of the node. Absent until the cluster has been formed.
+    #[doc(alias = "node")]
     pub hub: core::cell::OnceCell<NodeHandle>,
 }
 
@@ -98,10 +99,10 @@ pub(super) async fn on_node<T: Send + 'static>(
 ) -> Result<T, Refusal> {
     let (sender, answer) = oneshot::channel();
     site.run(move |site| match running(site).cloned() {
-        Ok(hub) => {
+        Ok(node) => {
             let site = Rc::clone(site);
             spawn_local(async move {
-                let _ = sender.send(does(site, hub).await);
+                let _ = sender.send(does(site, node).await);
             });
         }
         Err(refusal) => drop(sender.send(Err(refusal))),
@@ -117,11 +118,11 @@ pub(super) async fn while_caller_waits<T: Send + 'static>(
 ) -> Result<T, Refusal> {
     // The handler's future holds the sender, and is dropped with the connection.
     let (_waiting, gone) = oneshot::channel::<()>();
-    on_node(site, async move |site, hub| {
+    on_node(site, async move |site, node| {
         tokio::select! {
             biased;
             _ = gone => Err(Refusal::unavailable("the caller has left")),
-            outcome = does(site, hub) => outcome,
+            outcome = does(site, node) => outcome,
         }
     })
     .await
@@ -149,11 +150,11 @@ pub(super) fn stopping() -> Refusal {
 /// The node of this server, if it belongs to a cluster.
 pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     check_loaded(site)?;
-    let hub = site
+    let node = site
         .hub
         .get()
         .ok_or_else(|| Refusal::unavailable(not_formed(site)))?;
-    if hub.is_leaving() {
+    if node.is_leaving() {
         return Err(stopping());
     }
     if site.peers.lifecycle().is_removed() {
@@ -165,7 +166,7 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
                 .unwrap_or_default(),
         ));
     }
-    Ok(hub)
+    Ok(node)
 }
 
 /// Fails while a member is loading its data.

@@ -117,7 +117,7 @@ impl Client {
                 Some(close_frame(CloseCode::Normal, why))
             }
             End::SentAway => {
-                let why = if self.hub.is_leaving() {
+                let why = if self.node.is_leaving() {
                     "the server is stopping: try another server"
                 } else {
                     "an operator is rebalancing the clients: try another server"

@@ -43,7 +43,7 @@ impl Client {
         });
         let mut out = self.out.borrow_mut();
         if let Some(ms) = out.session_ms.filter(|_| !is_reading) {
-            let conn = (&self.hub, self.id);
+            let conn = (&self.node, self.id);
             self.pause
                 .poll(cx, conn, self.tcp, ms, out.buffer.is_backlog());
         }
@@ -84,7 +84,7 @@ impl Client {
                 return Ok(false);
             }
             // A client that keeps the socket full must let the others in.
-            if self.last_read >= READ_BYTES && !self.hub.turns().take(self.last_read, cx.waker()) {
+            if self.last_read >= READ_BYTES && !self.node.turns().take(self.last_read, cx.waker()) {
                 return Ok(false);
             }
             if self.read(cx)?.is_pending() {
@@ -100,7 +100,10 @@ impl Client {
             if self.timer.as_mut().poll(cx).is_pending() {
                 return Ok(());
             }
-            let why = format!("no session was opened within {:?}", self.hub.limits().login);
+            let why = format!(
+                "no session was opened within {:?}",
+                self.node.limits().login
+            );
             return Err(End::CutOff(Incident::NoSession, why.into()));
         };
         let next = || Instant::now() + self.options.interval(ms);
@@ -121,7 +124,7 @@ impl Client {
         if is_due && out.sends_parts() && self.account.is_read_waiting() {
             out.owes_empty_part = true;
             drop(out);
-            self.hub.request(self.id, PONG, Request::Ping);
+            self.node.request(self.id, PONG, Request::Ping);
         }
         Ok(())
     }
@@ -135,7 +138,7 @@ impl Client {
             tcp.buffer_much();
         }
         let sender = Sender {
-            hub: &self.hub,
+            node: &self.node,
             account: &self.account,
             conn: Some(self.id),
             socket: self.tcp,
@@ -223,7 +226,7 @@ impl Client {
         if announced.length == 0 {
             return Ok(true);
         }
-        let (conn, window) = ((&self.hub, self.id), &self.out.borrow().window);
+        let (conn, window) = ((&self.node, self.id), &self.out.borrow().window);
         let is_allowed = transfer::is_length_allowed(conn, window, announced.length);
         // Nobody knows how long a fragmented message will get.
         let most = if announced.may_grow {
@@ -235,7 +238,7 @@ impl Client {
     }
 
     fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
-        self.hub.receiving(self.inbox.len());
+        self.node.receiving(self.inbox.len());
         // Memory grows with the bytes that have come, never with the length that a frame claims.
         let usual = self.inbox.bytes.len().clamp(READ_BYTES, LONG_READ_BYTES);
         let missing = self.inbox.missing();
@@ -252,7 +255,7 @@ impl Client {
             return Err(Broken::Gone.into());
         }
         (self.last_read, self.has_received) = (length, true);
-        self.hub.count_bytes(self.id, length);
+        self.node.count_bytes(self.id, length);
         Ok(Poll::Ready(()))
     }
 }

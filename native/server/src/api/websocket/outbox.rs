@@ -105,7 +105,7 @@ impl Outbox {
 /// The node's end of an [`Outbox`].
 pub(super) struct Sink {
     pub(super) out: Rc<RefCell<Outbox>>,
-    pub(super) hub: NodeHandle,
+    pub(super) node: NodeHandle,
     /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up on them.
     pub(super) wants_causes: bool,
 }
@@ -126,7 +126,7 @@ impl Sink {
         }
         let cause = match reply.result {
             Err(Error::MarshallingError) => Some(format!("the request is {}", out.too_long)),
-            _ => cause.and_then(|cause| refusal_cause::of_request(&self.hub, cause)),
+            _ => cause.and_then(|cause| refusal_cause::of_request(&self.node, cause)),
         };
         self.announce(&mut out, cause.as_deref());
         let length = match out.encoding {

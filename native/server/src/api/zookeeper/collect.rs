@@ -41,7 +41,7 @@ impl Server {
     /// Collects the facts for a word. Lists of paths are left to [`Server::listing`], and the sizes
     /// of files to [`directory_bytes`].
     pub(super) fn facts(&self, word: &str) -> (Facts, MoreFacts) {
-        let (mut facts, mut more) = self.hub.with_view(|view| {
+        let (mut facts, mut more) = self.node.with_view(|view| {
             let leads = view.role() == Role::Leader;
             let limit = view.settings().election_max();
             let peers = Peers::count(&view.peers(), view.voters(), view.now(), limit);
@@ -86,18 +86,18 @@ impl Server {
             facts.connections.push(out.shown(address.clone()));
         }
         facts.conf = self.conf.clone();
-        let total = u32::try_from(self.hub.connection_limit()).unwrap_or(u32::MAX);
-        facts.conf.connections = self.hub.limits().connections_per_address.min(total);
+        let total = u32::try_from(self.node.connection_limit()).unwrap_or(u32::MAX);
+        facts.conf.connections = self.node.limits().connections_per_address.min(total);
         if word == "mntr" {
             more.files = (open_files::count(), open_files::limit());
-            let changes = self.hub.role_changes();
+            let changes = self.node.role_changes();
             let since = changes
                 .iter()
                 .last()
                 .and_then(|change| change.at.elapsed().ok());
             more.role_ms = since.map_or(0, |since| since.as_millis() as u64);
         }
-        more.proposal_bytes = self.hub.proposal_bytes();
+        more.proposal_bytes = self.node.proposal_bytes();
         more.listen_backlog = self.listen_backlog.get();
         more.host = host_name();
         (facts, more)

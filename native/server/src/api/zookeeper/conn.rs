@@ -107,11 +107,11 @@ pub(super) async fn run(
     address: String,
     ids: Vec<Identity>,
 ) {
-    let _served = server.hub.serving();
+    let _served = server.node.serving();
     let _counted = OpenConnection::new(ClientProtocol::ZooKeeper, stream.is_encrypted());
-    let account = poll_fn(|cx| Poll::Ready(server.hub.open_account(cx.waker()))).await;
-    let login = server.hub.limits().login;
-    let out = Rc::new(RefCell::new(Outbox::new(server.hub.open_window())));
+    let account = poll_fn(|cx| Poll::Ready(server.node.open_account(cx.waker()))).await;
+    let login = server.node.limits().login;
+    let out = Rc::new(RefCell::new(Outbox::new(server.node.open_window())));
     Socket(stream.as_raw_fd()).buffer_little(0);
     let mut conn = Connection {
         server,
@@ -139,7 +139,7 @@ pub(super) async fn run(
     }
     let address = &conn.address;
     if conn.out.borrow().closed == Some(CloseReason::Behind) {
-        let applied = conn.server.hub.with_view(|view| view.applied());
+        let applied = conn.server.node.with_view(|view| view.applied());
         client_is_ahead(address, conn.seen, applied);
     }
     match end {
@@ -274,7 +274,7 @@ impl Connection {
             }
             // A client that keeps the socket full must let the others in.
             let is_bulk = READ_BYTES / 4 <= self.last_read;
-            if is_bulk && !self.server.hub.turns().take(self.last_read, cx.waker()) {
+            if is_bulk && !self.server.node.turns().take(self.last_read, cx.waker()) {
                 break;
             }
             if self.read(cx)?.is_pending() {
@@ -283,7 +283,7 @@ impl Connection {
         }
         let out = self.out.borrow();
         if let (Stage::Open(id), Phase::Open | Phase::Parting) = (self.stage, out.phase) {
-            let conn = (&self.server.hub, id);
+            let conn = (&self.server.node, id);
             let socket = Some(self.socket());
             self.pause
                 .poll(cx, conn, socket, out.session.1, out.buffer.is_backlog());
@@ -317,7 +317,7 @@ impl Connection {
             return Ok(true);
         };
         let window = &self.out.borrow().window;
-        let is_allowed = transfer::is_length_allowed((&self.server.hub, id), window, length)
+        let is_allowed = transfer::is_length_allowed((&self.server.node, id), window, length)
             .map_err(|why| End::CutOff(Incident::LongRequest, why))?;
         Ok(is_allowed && self.account.may_receive(length))
     }
@@ -353,7 +353,7 @@ impl Connection {
         let end = self.announced().map_or(0, |length| 4 + length);
         let mut rest = core::mem::take(&mut self.rest);
         let before = rest.len();
-        self.server.hub.receiving(before);
+        self.server.node.receiving(before);
         rest.reserve(before.clamp(4 << 10, READ_BYTES));
         let missing = end.saturating_sub(before);
         let read = self.fill(cx, &mut rest, self.read_size(missing + READ_BYTES, missing));
@@ -385,7 +385,7 @@ impl Connection {
                 (self.last_read, self.has_received) = (len, true);
                 BYTES_RECEIVED.add(len as u64);
                 if let Stage::Open(id) = self.stage {
-                    self.server.hub.count_bytes(id, len);
+                    self.server.node.count_bytes(id, len);
                 }
                 Ok(Poll::Ready(()))
             }
@@ -397,7 +397,7 @@ impl Connection {
     /// there was one.
     fn understand(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
         let before = self.out.borrow().window.asked();
-        let now = self.server.hub.now();
+        let now = self.server.node.now();
         let mut prefetched = 0_usize;
         while self.may_read() {
             if prefetched == 0 {
@@ -419,7 +419,7 @@ impl Connection {
             }
             if let Stage::Open(id) = self.stage
                 && let Some((xid, path)) = decode::get_data(&buffer[4..4 + length])
-                && self.server.hub.read_data(now, id, path, |reply| {
+                && self.server.node.read_data(now, id, path, |reply| {
                     let bytes = reply
                         .result
                         .as_ref()
@@ -454,7 +454,7 @@ impl Connection {
 
     /// Looks up the znodes of pipelined reads together. Returns how many frames that covers.
     fn prefetch(&self, mut buffer: &[u8]) -> usize {
-        self.server.hub.with_view(|view| {
+        self.server.node.with_view(|view| {
             let (tree, mut count) = (view.machine().tree(), 0);
             if !tree.is_cold() {
                 return usize::MAX;
@@ -520,23 +520,23 @@ impl Connection {
         self.seen = hello.connect.last_zxid;
         self.out.borrow_mut().hides_zxids = self
             .server
-            .hub
+            .node
             .with_view(|view| view.machine().is_mirror() || !view.machine().initialised());
-        if self.server.hub.is_crowded(&self.address) {
+        if self.server.node.is_crowded(&self.address) {
             let why = "its address has reached the --connections-per-address limit";
             return Err(End::CutOff(Incident::CrowdedAddress, why.into()));
         }
         let sink = Box::new(Sink(Rc::clone(&self.out)));
-        let opened = self.server.hub.open(self.address.clone(), sink);
+        let opened = self.server.node.open(self.address.clone(), sink);
         let id = opened.map_err(|_| {
             let why = "the server has reached its --connections limit";
             End::CutOff(Incident::TooManyConnections, why.into())
         })?;
         (self.stage, self.ticket) = (Stage::Open(id), Ticket::default());
         self.account.attach(id);
-        self.server.hub.notify(NodeInput::ZooKeeperClient(id));
+        self.server.node.notify(NodeInput::ZooKeeperClient(id));
         for identity in self.ids.drain(..) {
-            self.server.hub.identify(id, identity);
+            self.server.node.identify(id, identity);
         }
         let listed = (self.address.clone(), Rc::clone(&self.out));
         self.server.connections.borrow_mut().insert(id, listed);
@@ -545,7 +545,7 @@ impl Connection {
             resumes: hello.connect.session.0 != 0,
         };
         self.server
-            .hub
+            .node
             .request(id, tag.into(), Request::Connect(hello.connect));
         Ok(())
     }
@@ -557,7 +557,7 @@ impl Connection {
             self.out.borrow_mut().phase = Phase::Parting;
         }
         let tag = Tag::Packet { xid, op };
-        self.server.hub.ready_reply(id, tag.into(), reply, close);
+        self.server.node.ready_reply(id, tag.into(), reply, close);
     }
 
     /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
@@ -569,7 +569,7 @@ impl Connection {
 
     /// Passes a request to the node, or holds it. Returns whether it was passed on.
     fn pass_on(&mut self, id: ConnId, ask: Ask) -> bool {
-        let hub = &self.server.hub;
+        let node = &self.server.node;
         let unfiltered;
         let request = match &ask.request {
             NodeRequest::Standard(request) => request,
@@ -581,16 +581,16 @@ impl Connection {
             // No other request has a long reply.
             _ => &Request::Ping,
         };
-        let reply_bytes = hub.reply_bytes(request);
+        let reply_bytes = node.reply_bytes(request);
         if reply_bytes.is_some_and(|bytes| !self.has_turn(bytes))
-            || ask.is_write && !hub.takes_write(id, ask.length)
+            || ask.is_write && !node.takes_write(id, ask.length)
         {
             self.held = Some(Box::new(ask));
             return false;
         }
         self.out.borrow_mut().window.ask(ask.length, reply_bytes);
         let bytes = ask.length + reply_bytes.unwrap_or(0);
-        hub.submit(id, ask.tag.into(), ask.request, bytes);
+        node.submit(id, ask.tag.into(), ask.request, bytes);
         true
     }
 
@@ -601,7 +601,7 @@ impl Connection {
             return Ok(());
         }
         let (xid, op, body) = if self.server.has_extensions.get() {
-            let level = self.server.hub.with_view(|view| view.machine().features());
+            let level = self.server.node.with_view(|view| view.machine().features());
             self.out.borrow_mut().dialect.decode(frame, level)?
         } else {
             let decode::Packet { xid, op, body } = decode::packet(frame)?;
@@ -618,7 +618,7 @@ impl Connection {
             Ok(mut request) => {
                 if let NodeRequest::Standard(request) = &mut request {
                     for identity in self.security.logins.schemes.screen(request)? {
-                        self.server.hub.identify(id, identity);
+                        self.server.node.identify(id, identity);
                     }
                     if *request == Request::Close {
                         self.out.borrow_mut().phase = Phase::Parting;

@@ -29,7 +29,7 @@ impl Monitor {
 
 impl Server {
     pub(super) fn listing(&self, word: &str) -> Option<Listing> {
-        let (source, listed) = self.hub.with_view(|view| match word {
+        let (source, listed) = self.node.with_view(|view| match word {
             "dump" => {
                 let source = Source::Ephemerals(Box::new(view.machine().clone()));
                 Some((source, sessions(view)))

@@ -85,8 +85,8 @@ pub(super) fn put_memory(budget: Budget, view: View<'_>, metrics: &mut Metrics) 
     metrics.put("counter", "writes_held_back_seconds_total", help, held_back);
 }
 
-pub(super) fn put_connections(hub: &NodeHandle, peers: &Peers, metrics: &mut Metrics) {
-    let totals = hub.buffered();
+pub(super) fn put_connections(node: &NodeHandle, peers: &Peers, metrics: &mut Metrics) {
+    let totals = node.buffered();
     let name = "connection_bytes";
     let help = "What connections hold: clients' unsent output and unfinished requests, and members' messages.";
     metrics.head("gauge", name, help);

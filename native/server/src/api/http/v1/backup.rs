@@ -42,17 +42,17 @@ pub(in crate::api::http) async fn backup(
     }
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
-    let (meta, machine) = on_node(&site, async move |_, hub| {
+    let (meta, machine) = on_node(&site, async move |_, node| {
         // A session writes to the log, and on a failing disk that would end the last good copy.
-        let spares_disk = Damage::is_repairing() && hub.with_view(has_every_write);
+        let spares_disk = Damage::is_repairing() && node.with_view(has_every_write);
         if !old && !spares_disk {
             // After this, the server has everything that was acknowledged before the request.
-            let mut visit = Visit::open(hub.clone(), caller).await?;
+            let mut visit = Visit::open(node.clone(), caller).await?;
             let path = "/".to_owned();
             visit.call(Request::Sync { path }).await?;
             visit.end().await;
         }
-        let (meta, machine) = hub.with_view(|view| view.frozen());
+        let (meta, machine) = node.with_view(|view| view.frozen());
         clearance.covers(&machine)?;
         Ok((meta, machine))
     })

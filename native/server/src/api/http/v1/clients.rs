@@ -42,8 +42,8 @@ pub(in crate::api::http) async fn sessions(
     };
     let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
     let _search = admit(&site, &headers).await?;
-    let found = on_node(&site, async move |site, hub| {
-        let is_member = |id| hub.with_view(|view| view.configuration().member(id).is_some());
+    let found = on_node(&site, async move |site, node| {
+        let is_member = |id| node.with_view(|view| view.configuration().member(id).is_some());
         if let Some(id) = member
             && !is_member(id)
         {
@@ -65,14 +65,14 @@ pub(in crate::api::http) async fn end_session(
         let why = "only `otterkeeper dev` expires a session at once: a lock could get two holders";
         return Err(Refusal::bad_request(why));
     }
-    while_caller_waits(&site, async move |_, hub| {
-        if let Some(outage) = hub.with_view(|view| view.outage()) {
+    while_caller_waits(&site, async move |_, node| {
+        if let Some(outage) = node.with_view(|view| view.outage()) {
             return Err(Refusal::unavailable(outage.to_string()));
         }
-        match timeout(END_LIMIT, hub.end_session(session, now)).await {
+        match timeout(END_LIMIT, node.end_session(session, now)).await {
             Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
             Ok(Err(why)) if is_outcome_unknown(&why) => Err(Refusal::of_change(why)),
-            Ok(Err(_)) if hub.with_view(|view| view.machine().session(session).is_none()) => {
+            Ok(Err(_)) if node.with_view(|view| view.machine().session(session).is_none()) => {
                 let why = format!("there is no session {}", session.0);
                 Err(Refusal::new(
                     StatusCode::NOT_FOUND,

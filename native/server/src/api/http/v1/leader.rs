@@ -47,8 +47,8 @@ pub(in crate::api::http) async fn transfer(
             return Ok(elsewhere);
         }
         // A browser lets no page follow a redirection to another server, so this server asks the leader itself.
-        on_node(&state.0, async move |site, hub| {
-            let leader = hub.with_view(|view| Ok(leader(&view)?.id))?;
+        on_node(&state.0, async move |site, node| {
+            let leader = node.with_view(|view| Ok(leader(&view)?.id))?;
             let done = cluster_report::transfer(&site.peers, leader, id).await;
             done.map_err(Refusal::conflict)
         })
@@ -86,8 +86,8 @@ pub(in crate::api::http) async fn raise_level(
     if let Some(elsewhere) = elsewhere(&site, &arrival, "feature-level").await? {
         return Ok(elsewhere);
     }
-    on_node(&site, async move |_, hub| {
-        hub.raise_level(FEATURE_LEVEL)
+    on_node(&site, async move |_, node| {
+        node.raise_level(FEATURE_LEVEL)
             .await
             .map_err(Refusal::conflict)
     })
@@ -142,8 +142,8 @@ pub(in crate::api::http) async fn cancel_in_text(State(site): State<SiteHandle>)
 
 /// Passes a request of an operator to the node.
 async fn request(site: &SiteHandle, request: Admin) -> Result<(), Refusal> {
-    on_node(site, async move |_, hub| {
-        hub.admin(request).await.map_err(Refusal::conflict)
+    on_node(site, async move |_, node| {
+        node.admin(request).await.map_err(Refusal::conflict)
     })
     .await
 }

@@ -140,8 +140,8 @@ pub(in crate::api::http) async fn put(
         let why = "a new member needs a `url` of the form ws://HOST:PORT";
         return Err(Refusal::bad_request(why));
     }
-    while_caller_waits(&state.0, move |site, hub| {
-        set_member(site, hub, NodeId::of_server(id), wanted)
+    while_caller_waits(&state.0, move |site, node| {
+        set_member(site, node, NodeId::of_server(id), wanted)
     })
     .await?;
     show(state, Path(id)).await
@@ -158,8 +158,8 @@ pub(in crate::api::http) async fn promote(
         learner: false,
         force,
     };
-    while_caller_waits(&state.0, move |site, hub| {
-        set_member(site, hub, NodeId::of_server(id), wanted)
+    while_caller_waits(&state.0, move |site, node| {
+        set_member(site, node, NodeId::of_server(id), wanted)
     })
     .await?;
     show(state, Path(id)).await
@@ -170,8 +170,8 @@ pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
 ) -> Result<Json<api::Member>, Refusal> {
-    while_caller_waits(&state.0, move |site, hub| {
-        replace_member(site, hub, NodeId::of_server(id))
+    while_caller_waits(&state.0, move |site, node| {
+        replace_member(site, node, NodeId::of_server(id))
     })
     .await?;
     show(state, Path(id)).await
@@ -183,17 +183,19 @@ pub(in crate::api::http) async fn cancel(
     Path(id): Path<u64>,
 ) -> Result<StatusCode, Refusal> {
     let id = NodeId::of_server(id);
-    while_caller_waits(&site, async move |site, hub| {
-        let request = check(&site, &hub, |check| check.cancel(id)).map_err(Refusal::conflict)?;
-        outcome(&hub, id, request).await.map_err(Refusal::of_change)
+    while_caller_waits(&site, async move |site, node| {
+        let request = check(&site, &node, |check| check.cancel(id)).map_err(Refusal::conflict)?;
+        outcome(&node, id, request)
+            .await
+            .map_err(Refusal::of_change)
     })
     .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn check<R>(site: &Site, hub: &NodeHandle, ask: impl FnOnce(ChangeCheck<'_>) -> R) -> R {
+fn check<R>(site: &Site, handle: &NodeHandle, ask: impl FnOnce(ChangeCheck<'_>) -> R) -> R {
     let is_connected = &|id| site.peers.is_connected(id);
-    hub.with_view(|node| ask(ChangeCheck { node, is_connected }))
+    handle.with_view(|node| ask(ChangeCheck { node, is_connected }))
 }
 
 /// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
@@ -202,8 +204,8 @@ pub(in crate::api::http) async fn delete(
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
 ) -> Result<StatusCode, Refusal> {
-    while_caller_waits(&site, move |site, hub| {
-        remove_member(site, hub, NodeId::of_server(id), force)
+    while_caller_waits(&site, move |site, node| {
+        remove_member(site, node, NodeId::of_server(id), force)
     })
     .await?;
     Ok(StatusCode::NO_CONTENT)
@@ -215,8 +217,8 @@ pub(in crate::api::http) async fn set_by_query(
     Path(id): Path<u64>,
     Query(wanted): Query<NewMember>,
 ) -> Response {
-    let done = while_caller_waits(&site, move |site, hub| {
-        set_member(site, hub, NodeId::of_server(id), wanted)
+    let done = while_caller_waits(&site, move |site, node| {
+        set_member(site, node, NodeId::of_server(id), wanted)
     });
     in_text(done.await)
 }
@@ -227,8 +229,8 @@ pub(in crate::api::http) async fn remove_by_query(
     Path(id): Path<u64>,
     Query(ForceQuery { force }): Query<ForceQuery>,
 ) -> Response {
-    let done = while_caller_waits(&site, move |site, hub| {
-        remove_member(site, hub, NodeId::of_server(id), force)
+    let done = while_caller_waits(&site, move |site, node| {
+        remove_member(site, node, NodeId::of_server(id), force)
     });
     in_text(done.await)
 }
@@ -236,7 +238,7 @@ pub(in crate::api::http) async fn remove_by_query(
 /// Adds a member, or gives one another role.
 async fn set_member(
     site: Rc<Site>,
-    hub: NodeHandle,
+    node: NodeHandle,
     id: NodeId,
     wanted: NewMember,
 ) -> Result<(), Refusal> {
@@ -245,9 +247,9 @@ async fn set_member(
         false => MemberRole::Voter,
     };
     let (member, share) = match wanted.url {
-        Some(url) => new_member(&site, &hub, id, &url, standing).await?,
+        Some(url) => new_member(&site, &node, id, &url, standing).await?,
         None => {
-            let member = hub.with_view(|view| promoted(&view, id, standing))?;
+            let member = node.with_view(|view| promoted(&view, id, standing))?;
             (member, site.peers.memory_share_of(id))
         }
     };
@@ -257,35 +259,35 @@ async fn set_member(
             .lifecycle()
             .look(|lifecycle, _| lifecycle.awaits(id));
         if !is_awaited {
-            check(&site, &hub, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
+            check(&site, &node, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
         }
     }
     let (joining, leaving) = (vec![member], Vec::new());
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &hub, id, request, wanted.force).await;
+    let changed = change(&site, &node, id, request, wanted.force).await;
     changed.map_err(Refusal::of_change)
 }
 
-async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
-    let old = hub.with_view(|view| view.machine().members().wanted().member(id).cloned());
+async fn replace_member(site: Rc<Site>, node: NodeHandle, id: NodeId) -> Result<(), Refusal> {
+    let old = node.with_view(|view| view.machine().members().wanted().member(id).cloned());
     let old = old.ok_or_else(|| Refusal::no_member(id))?;
     let new = membership::successor_of(&site.peers, &old).await;
     let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &hub, id, request, false).await;
+    let changed = change(&site, &node, id, request, false).await;
     changed.map_err(Refusal::of_change)
 }
 
 async fn remove_member(
     site: Rc<Site>,
-    hub: NodeHandle,
+    node: NodeHandle,
     id: NodeId,
     force: bool,
 ) -> Result<(), Refusal> {
-    hub.with_view(|view| may_leave(&view, id))?;
+    node.with_view(|view| may_leave(&view, id))?;
     let (joining, leaving) = (Vec::new(), vec![id]);
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &hub, id, request, force).await;
+    let changed = change(&site, &node, id, request, force).await;
     changed.map_err(Refusal::of_change)
 }
 
@@ -293,15 +295,15 @@ async fn remove_member(
 /// after the entry with which a cluster begins, and after changes of addresses.
 async fn change(
     site: &Site,
-    hub: &NodeHandle,
+    node: &NodeHandle,
     id: NodeId,
     change: Change,
     force: bool,
 ) -> Result<(), String> {
-    let seen = hub.with_view(|view| roles(&view));
+    let seen = node.with_view(|view| roles(&view));
     let until = Instant::now() + RETRY_FOR;
     loop {
-        let version = hub.with_view(|view| {
+        let version = node.with_view(|view| {
             let members = view.machine().members();
             let target = members.settled().changed(&change);
             // Only retiring a replica justifies overriding a client's `reconfig`.
@@ -315,13 +317,13 @@ async fn change(
             }
         });
         if !force {
-            check(site, hub, |check| check.change(id, &change))?;
+            check(site, node, |check| check.change(id, &change))?;
         }
         let request = Reconfigure {
             version: Some(version),
             change: change.clone(),
         };
-        let Err(why) = outcome(hub, id, request).await else {
+        let Err(why) = outcome(node, id, request).await else {
             return Ok(());
         };
         let met_another = [Error::BadVersion, Error::ReconfigInProgress]
@@ -329,11 +331,11 @@ async fn change(
             .any(|it| why == it.to_string());
         // Trying again would undo a cancellation, or take the request to another leader.
         let is_final = is_outcome_unknown(&why)
-            || !met_another && hub.with_view(|view| view.machine().has_lasting_changes());
+            || !met_another && node.with_view(|view| view.machine().has_lasting_changes());
         if is_final {
             return Err(why);
         }
-        let (is_same, is_newer) = hub.with_view(|view| {
+        let (is_same, is_newer) = node.with_view(|view| {
             let members = view.machine().members();
             let is_newer = members.version() != version || members.pending().is_some();
             (roles(&view) == seen, is_newer)
@@ -351,12 +353,12 @@ async fn change(
 }
 
 /// Waits for a change of member `id` while it makes progress, which only a leader can see.
-async fn outcome(hub: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<(), String> {
+async fn outcome(node: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<(), String> {
     let stalled = async {
         let (mut last, mut idle_s) = (None, 0);
         while idle_s < NO_PROGRESS_S {
             sleep(Duration::from_secs(1)).await;
-            let mut all = hub.with_view(pending).into_iter();
+            let mut all = node.with_view(pending).into_iter();
             let now = all
                 .find(|it| it.id == id.server_id())
                 .map(|it| (it.matched, it.copied_bytes));
@@ -369,7 +371,7 @@ async fn outcome(hub: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<(
         }
     };
     tokio::select! {
-        outcome = hub.admin(Admin::Reconfigure(request)) => outcome,
+        outcome = node.admin(Admin::Reconfigure(request)) => outcome,
         () = stalled => Err(api::still_pending(id.server_id())),
     }
 }
@@ -386,7 +388,7 @@ fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
 /// Contacts the server at `url` and describes it as a new member, with its share of memory.
 async fn new_member(
     site: &Site,
-    hub: &NodeHandle,
+    node: &NodeHandle,
     id: NodeId,
     url: &str,
     standing: MemberRole,
@@ -395,14 +397,14 @@ async fn new_member(
         let why = format!("a member ID can be at most {}", NodeId::MAX_SERVER_ID);
         return Err(Refusal::bad_request(why));
     }
-    if !hub.with_view(|view| view.machine().allows_member(id)) {
+    if !node.with_view(|view| view.machine().allows_member(id)) {
         return Err(Refusal::bad_request(format!(
             "member ID {id} is not between 1 and 255: run `otterkeeper cluster raise-level` first"
         )));
     }
     let address = host_port_of(url)
         .ok_or_else(|| Refusal::bad_request(format!("{url} is not ws://HOST:PORT")))?;
-    hub.with_view(|view| {
+    node.with_view(|view| {
         let members = view.configuration().members();
         if members.iter().any(|member| member.id == id) {
             return Err(Refusal::conflict(format!(

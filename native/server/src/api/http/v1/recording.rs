@@ -55,12 +55,12 @@ pub(in crate::api::http) async fn flight(
         let headers = headers.clone();
         let taken = site.get(move |site| {
             may_read(&headers, &site.host_names)?;
-            let hub = running(site)?;
-            hub.with_view(|view| {
+            let node = running(site)?;
+            node.with_view(|view| {
                 if data {
                     clearance.covers(view.machine())?;
                 }
-                let recording = hub.flight().pieces(view).ok_or_else(nothing)?;
+                let recording = node.flight().pieces(view).ok_or_else(nothing)?;
                 Ok((recording, data.then(|| Log::of(view))))
             })
         });

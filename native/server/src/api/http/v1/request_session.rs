@@ -27,7 +27,7 @@ type Answer = Result<(Reply, Option<RefusalCause>), CloseCause>;
 
 /// An open session.
 pub(in crate::api::http) struct Visit {
-    hub: NodeHandle,
+    node: NodeHandle,
     conn: ConnId,
     replies: mpsc::UnboundedReceiver<Answer>,
     resumed: Rc<Notify>,
@@ -65,7 +65,7 @@ impl ClientSink for Sink {
 impl Visit {
     /// Opens a session for this client.
     pub(in crate::api::http) async fn open(
-        hub: NodeHandle,
+        node: NodeHandle,
         caller: Caller,
     ) -> Result<Self, Refusal> {
         let Caller {
@@ -75,12 +75,12 @@ impl Visit {
         } = caller;
         let (sender, replies) = mpsc::unbounded_channel();
         let resumed = Rc::new(Notify::new());
-        let conn = hub.open_for_request(address, Box::new(Sink(sender, Rc::clone(&resumed))));
+        let conn = node.open_for_request(address, Box::new(Sink(sender, Rc::clone(&resumed))));
         for identity in verified {
-            hub.identify(conn, identity);
+            node.identify(conn, identity);
         }
         let mut visit = Self {
-            hub,
+            node,
             conn,
             replies,
             resumed,
@@ -112,8 +112,8 @@ impl Visit {
             bytes = op.path().len() + op.data_len();
             self.wait_for_room(bytes).await?;
         }
-        self.hub.count_bytes(self.conn, bytes);
-        self.hub.submit(self.conn, 0, request.into(), bytes);
+        self.node.count_bytes(self.conn, bytes);
+        self.node.submit(self.conn, 0, request.into(), bytes);
         match timeout(REPLY_LIMIT, self.replies.recv()).await {
             Ok(Some(Ok((reply, cause)))) => self.explained(reply, cause),
             // Later in the session, a change may have been made.
@@ -143,9 +143,9 @@ impl Visit {
     /// Lets a large write wait for its turn, as on the other protocols.
     async fn wait_for_room(&self, length: usize) -> Result<(), Refusal> {
         let turn = async {
-            while length >= self.hub.flow().large && !self.hub.takes_write(self.conn, length) {
+            while length >= self.node.flow().large && !self.node.takes_write(self.conn, length) {
                 // The session is short, and must not expire meanwhile.
-                self.hub.touch(self.conn);
+                self.node.touch(self.conn);
                 let _ = timeout(TOUCH_EVERY, self.resumed.notified()).await;
             }
         };
@@ -159,7 +159,7 @@ impl Visit {
     /// The reply, or a refusal that names the limit that the request has met.
     fn explained(&self, reply: Reply, cause: Option<RefusalCause>) -> Result<Reply, Refusal> {
         if let Err(error) = reply.result
-            && let Some(message) = cause.and_then(|it| refusal_cause::of_request(&self.hub, it))
+            && let Some(message) = cause.and_then(|it| refusal_cause::of_request(&self.node, it))
         {
             if cause == Some(RefusalCause::RateLimit) {
                 return Err(Refusal::throttled(message));
@@ -185,6 +185,6 @@ impl Visit {
 
 impl Drop for Visit {
     fn drop(&mut self) {
-        self.hub.gone(self.conn);
+        self.node.gone(self.conn);
     }
 }

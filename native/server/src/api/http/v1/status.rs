@@ -81,11 +81,11 @@ impl Viewer {
 pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
     let leader = site.get(|site| {
         let status = site.peers.lifecycle().status();
-        let why = match running(site).map(|hub| (hub, outage(hub))) {
+        let why = match running(site).map(|node| (node, outage(node))) {
             Ok((_, None)) if site.peers.is_warming_up().get() => {
                 "it has just started, and does not reach all running voters yet".into()
             }
-            Ok((hub, None)) => return Ok(hub.with_view(|view| view.leader().unwrap_or_default())),
+            Ok((node, None)) => return Ok(node.with_view(|view| view.leader().unwrap_or_default())),
             Ok((_, Some(why))) if status.phase == Phase::Member => {
                 return Err(Refusal::unavailable(why));
             }
@@ -107,11 +107,11 @@ pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Respo
 }
 
 /// Why this member is not ready for clients; `None` if it is.
-fn outage(hub: &NodeHandle) -> Option<String> {
+fn outage(node: &NodeHandle) -> Option<String> {
     if crate::storage::wal::waits_for_room() {
         return Some("the disk is full".to_owned());
     }
-    hub.with_view(|view| view.outage())
+    node.with_view(|view| view.outage())
         .map(|why| why.to_string())
         .or_else(crate::telemetry::certificate_expiry::outage)
 }
@@ -126,8 +126,8 @@ pub(in crate::api::http) async fn show(
     let viewer = Viewer::of(&site, &arrival, &headers).await?;
     site.get(move |site| {
         Json(match site.hub.get() {
-            Some(hub) => Status::Member(Box::new(
-                hub.with_view(|view| of_member(site, hub, view, viewer)),
+            Some(node) => Status::Member(Box::new(
+                node.with_view(|view| of_member(site, node, view, viewer)),
             )),
             None => Status::Waiting(WaitingStatus {
                 state: state_without_node(&site.peers),
@@ -154,7 +154,7 @@ async fn loaded(site: &SiteHandle) -> Result<(), Refusal> {
     site.get(check_loaded).await?
 }
 
-fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> MemberStatus {
+fn of_member(site: &Site, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> MemberStatus {
     let peers = view.peers();
     let members = view.configuration().members().iter().map(|member| {
         let mut shown = members::in_json(&view, member);
@@ -165,7 +165,7 @@ fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> M
         shown
     });
     MemberStatus {
-        summary: summary(&site.peers, hub, view, viewer),
+        summary: summary(&site.peers, node, view, viewer),
         term: view.term().0,
         members: members.collect(),
         committed: Decimal(view.commit().0),
@@ -173,15 +173,15 @@ fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> M
 }
 
 /// What this member tells the others, who pass it on.
-pub(in crate::api::http) fn for_members(peers: &Peers, hub: &NodeHandle) -> Summary {
-    let mut summary = hub.with_view(|view| summary(peers, hub, view, Viewer::default()));
-    if hub.is_leaving() {
+pub(in crate::api::http) fn for_members(peers: &Peers, node: &NodeHandle) -> Summary {
+    let mut summary = node.with_view(|view| summary(peers, node, view, Viewer::default()));
+    if node.is_leaving() {
         summary.outage = Some(stopping().message);
     }
     summary
 }
 
-fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
+fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
     let machine = view.machine();
     let mut memory = memory::usage(peers.budget(), view);
     memory.largest_subtrees = viewer.largest_subtrees;
@@ -195,7 +195,7 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
         version: env!("CARGO_PKG_VERSION").to_owned(),
         feature_level: Some(machine.features()),
         newest_feature_level: Some(FEATURE_LEVEL),
-        outage: outage(hub),
+        outage: outage(node),
         cluster: peers.lifecycle().cluster(),
         id: Some(view.id().server_id()),
         role: role_name(view.role()),
@@ -209,7 +209,7 @@ fn summary(peers: &Peers, hub: &NodeHandle, view: View<'_>, viewer: Viewer) -> S
         znodes: machine.tree().count(),
         data_bytes: machine.tree().data_bytes(),
         sessions: machine.session_count(),
-        connections: hub.connections(),
+        connections: node.connections(),
         watches: view.watches().len(),
         quotas_exceeded: quotas_exceeded(machine.tree()),
         config_writers: config_acl::writers(machine, viewer.is_admin),
@@ -259,8 +259,8 @@ pub(in crate::api::http) async fn show_older(
         };
         // A removed member may still be in the peer list.
         let was_removed = |id| {
-            site.hub.get().is_some_and(|hub| {
-                hub.with_view(|view| {
+            site.hub.get().is_some_and(|node| {
+                node.with_view(|view| {
                     view.machine().members().was_removed(id)
                         && view.configuration().member(id).is_none()
                 })
@@ -272,8 +272,8 @@ pub(in crate::api::http) async fn show_older(
             .map(address)
             .collect();
         match site.hub.get() {
-            Some(hub) => {
-                Json(hub.with_view(|view| in_older_shape(site, hub, view, viewer, other_members)))
+            Some(node) => {
+                Json(node.with_view(|view| in_older_shape(site, node, view, viewer, other_members)))
                     .into_response()
             }
             None => Json(legacy::WaitingStatus {
@@ -292,7 +292,7 @@ pub(in crate::api::http) async fn show_older(
 
 fn in_older_shape(
     site: &Site,
-    hub: &NodeHandle,
+    node: &NodeHandle,
     view: View<'_>,
     viewer: Viewer,
     other_members: Vec<legacy::Address>,
@@ -313,7 +313,7 @@ fn in_older_shape(
         standing: standing_name(member.standing),
     });
     legacy::Status {
-        summary: summary(&site.peers, hub, view, viewer),
+        summary: summary(&site.peers, node, view, viewer),
         waits_for: site.peers.lifecycle().waits_for(),
         term: Decimal(view.term().0),
         voters: view

@@ -16,7 +16,7 @@ pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
     Params(query): Params<TakeOverQuery>,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, async move |site, hub| {
+    on_node(&site, async move |site, node| {
         let wish = if query.zookeeper_lost {
             Wish::Forced
         } else {
@@ -29,7 +29,7 @@ pub(in crate::api::http) async fn request(
             .tell_and_wait(Input::Wish(wish))
             .await;
         let mut report = reply(site.peers.lifecycle().take_over())?;
-        let memory = hub.with_view(|view| memory::usage(site.peers.budget(), view));
+        let memory = node.with_view(|view| memory::usage(site.peers.budget(), view));
         report.caveats.extend(budget::mirror_excess(&memory));
         Ok(report)
     })
@@ -40,12 +40,12 @@ pub(in crate::api::http) async fn request(
 pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, async |site, hub| {
+    on_node(&site, async |site, node| {
         let wish = Input::Wish(Wish::Withdrawn);
         site.peers.lifecycle().tell_and_wait(wish).await;
         let report = site.peers.lifecycle().take_over();
         // A provisional cluster has never taken over.
-        let outage = hub.with_view(|view| view.outage());
+        let outage = node.with_view(|view| view.outage());
         let outage = outage.filter(|_| site.peers.lifecycle().waits_for().is_none());
         match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
             Some(why) => Err(Refusal::conflict(format!(

@@ -61,17 +61,17 @@ pub(in crate::api::http) async fn get(
     let names = headers.clone();
     let checked = site.get(move |site| {
         may_read(&names, &site.host_names)?;
-        let hub = running(site)?;
+        let node = running(site)?;
         if shown.latest {
             return Ok(None);
         }
-        let ids = hub.with_view(|view| match view.outage() {
+        let ids = node.with_view(|view| match view.outage() {
             Some(outage) => Err(Refusal::unavailable(outage.to_string())),
             None => caller
                 .identities(view)
                 .map_err(|error| Refusal::of(error, "the Authorization header")),
         })?;
-        Ok(Some(hub.read(local, &caller.address, ids)))
+        Ok(Some(node.read(local, &caller.address, ids)))
     });
     let reply = match checked.await?? {
         Some(Reading::Done(reply)) => reply,
@@ -278,8 +278,8 @@ async fn in_session<T: Send + 'static>(
     work: impl AsyncFnOnce(&mut Visit) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     let caller = Caller::new(site, arrival, headers)?;
-    on_node(site, async move |_, hub| {
-        let mut visit = Visit::open(hub, caller).await?;
+    on_node(site, async move |_, node| {
+        let mut visit = Visit::open(node, caller).await?;
         let outcome = work(&mut visit).await;
         visit.leave();
         outcome

@@ -101,7 +101,7 @@ impl Connection {
 
     fn log_in(&self, id: ConnId, xid: i32, user: String, token: Option<&[u8]>) {
         for identity in self.security.logins.sasl_identities(user) {
-            self.server.hub.identify(id, identity);
+            self.server.node.identify(id, identity);
         }
         self.go_on(id, xid, token);
     }
@@ -110,7 +110,7 @@ impl Connection {
         note(Incident::FailedLogin, || {
             format!("the SASL login of {} failed: {why}", self.address)
         });
-        let is_required = self.server.hub.with_view(|view| {
+        let is_required = self.server.node.with_view(|view| {
             let mut schemes = view.settings().enforce_auth.iter();
             schemes.any(|scheme| scheme == "sasl")
         });

@@ -37,7 +37,7 @@ impl Connection {
                 xid: PING_XID,
                 op: op::PING,
             };
-            self.server.hub.request(id, tag.into(), Request::Ping);
+            self.server.node.request(id, tag.into(), Request::Ping);
             return Ok(true);
         }
         let room = self

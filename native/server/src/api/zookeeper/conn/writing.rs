@@ -29,7 +29,7 @@ impl Connection {
     /// Writes the out-buffer, as far as the socket takes it and the session's lease permits.
     pub(super) fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         let sender = Sender {
-            hub: &self.server.hub,
+            node: &self.server.node,
             account: &self.account,
             conn: match self.stage {
                 Stage::Open(id) => Some(id),
@@ -104,7 +104,7 @@ impl Connection {
         match limit.as_mut().poll(cx) {
             Poll::Ready(()) if self.stage == Stage::Ending => Err(End::Late),
             Poll::Ready(()) => {
-                let login = self.server.hub.limits().login;
+                let login = self.server.node.limits().login;
                 let why = format!("no session was opened within {login:?}");
                 Err(End::CutOff(Incident::NoSession, why))
             }
