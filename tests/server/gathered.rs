@@ -236,33 +236,33 @@ fn sessions_and_watches_are_found_at_every_member() {
 }
 
 #[test]
-fn figures_follow_a_load() {
+fn metrics_follow_a_load() {
     let cluster = Cluster::start(2);
     let [first, second] = [0, 1].map(|number| cluster.member(number).http.clone());
     let zk = &cluster.member(0).zk;
     let _load = background(&["bench", "--zk", zk, "--seconds=600", "-c=2", "--reads=50"]);
-    let last = |figures: &Value, name: &str| list(figures, name).last().and_then(Value::as_f64);
+    let last = |metrics: &Value, name: &str| list(metrics, name).last().and_then(Value::as_f64);
     // Another member passes them on.
-    let figures = wait_until(
+    let metrics = wait_until(
         "the first member's figures show writes",
         || ask(&second, "/api/v1/figures?member=1"),
-        |figures| last(figures, "writes") > Some(1.0),
+        |metrics| last(metrics, "writes") > Some(1.0),
     );
     assert_eq!(ask(&first, "/api/v1/figures")["id"], 1);
     for name in ["reads", "write_ms", "write_p99_ms", "read_ms", "sync_ms"] {
-        assert!(last(&figures, name) > Some(0.0), "{name}: {figures}");
+        assert!(last(&metrics, name) > Some(0.0), "{name}: {metrics}");
     }
-    let has_memory = last(&figures, "memory_bytes") > Some(0.0);
-    assert_eq!(has_memory, REPORTS_MEMORY, "{figures}");
+    let has_memory = last(&metrics, "memory_bytes") > Some(0.0);
+    assert_eq!(has_memory, REPORTS_MEMORY, "{metrics}");
     assert_eq!(
-        (&figures["id"], &figures["every_s"]),
+        (&metrics["id"], &metrics["every_s"]),
         (&json!(1), &json!(10))
     );
     // Each member takes its first figures by its own clock.
     let idle = wait_until(
         "the second member has figures",
         || ask(&first, "/api/v1/figures?member=2"),
-        |figures| last(figures, "writes").is_some(),
+        |metrics| last(metrics, "writes").is_some(),
     );
     assert_eq!(last(&idle, "writes"), Some(0.0), "{idle}");
     assert_eq!(list(&idle, "write_ms").last(), Some(&Value::Null));

@@ -81,7 +81,7 @@ fn hear(handle: &ModelHandle, state: JsValue) {
     }
     ask(handle, asks);
     if has_sample {
-        figures(handle);
+        metrics(handle);
     }
     if let Some((path, owner)) = clients {
         clients::look(handle, &path, owner);
@@ -139,16 +139,16 @@ pub(crate) fn sort(handle: &ModelHandle, order: Option<Order>) {
 
 /// Has the server tell what the present side shows, from the beginning.
 pub(crate) fn look(handle: &ModelHandle) {
-    figures(handle);
+    metrics(handle);
     look_after(handle, "");
 }
 
 /// Requests the last hour of every member, if the charts are in sight.
-fn figures(handle: &ModelHandle) {
+fn metrics(handle: &ModelHandle) {
     let members = match &mut handle.write().live {
-        Some(live) if live.shown && live.side == Side::Figures && live.znodes.address.is_none() => {
+        Some(live) if live.shown && live.side == Side::Metrics && live.znodes.address.is_none() => {
             let members: Vec<u64> = live.cluster.members.iter().map(|one| one.id.0).collect();
-            live.figures.0.retain(|id, _| members.contains(id));
+            live.metrics.0.retain(|id, _| members.contains(id));
             members
         }
         _ => return,
@@ -157,7 +157,7 @@ fn figures(handle: &ModelHandle) {
         let route = format!("api/v1/figures?member={id}");
         fetch(handle, ("GET", &route, ""), move |handle, answer| {
             change(handle, |live| {
-                drop(live.figures.0.insert(id, reply::read(answer)))
+                drop(live.metrics.0.insert(id, reply::read(answer)))
             });
         });
     }

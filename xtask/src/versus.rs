@@ -273,12 +273,12 @@ fn number(report: &Value, name: &str) -> f64 {
 }
 
 /// The median; not a number for an empty list.
-fn median(mut figures: Vec<f64>) -> f64 {
-    figures.sort_by(f64::total_cmp);
-    let Some(last) = figures.len().checked_sub(1) else {
+fn median(mut results: Vec<f64>) -> f64 {
+    results.sort_by(f64::total_cmp);
+    let Some(last) = results.len().checked_sub(1) else {
         return f64::NAN;
     };
-    f64::midpoint(figures[last / 2], figures[last.div_ceil(2)])
+    f64::midpoint(results[last / 2], results[last.div_ceil(2)])
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! What the model knows of the real cluster whose server gives this page: what its members report, what the visitor looks
 //! at, and what is to be done to it. The page's `live` module talks to the server.
 
-mod figures;
 pub(crate) mod json;
 mod listing;
+mod metrics;
 mod operation;
 mod report;
 mod znodes;
@@ -12,9 +12,9 @@ use core::cell::Cell;
 
 use otterkeeper_api::top::Order;
 
-pub use self::figures::{Chart, Figure, Figures};
 pub use self::json::{ApiError, Reply};
 pub use self::listing::{Listing, UNKNOWN};
+pub use self::metrics::{Chart, Metric, Metrics};
 pub use self::operation::Operation;
 pub use self::report::{Change, Member, Report, Reported, Settings, Waits};
 pub use self::znodes::Znodes;
@@ -38,7 +38,7 @@ pub enum Side {
     Members,
     Sessions,
     Watches,
-    Figures,
+    Metrics,
 }
 
 impl Side {
@@ -48,7 +48,7 @@ impl Side {
         Self::Members,
         Self::Sessions,
         Self::Watches,
-        Self::Figures,
+        Self::Metrics,
     ];
 
     /// The key of its name, which is also its test id.
@@ -59,7 +59,7 @@ impl Side {
             Self::Members => "live-members",
             Self::Sessions => "live-sessions",
             Self::Watches => "live-watches",
-            Self::Figures => "live-figures",
+            Self::Metrics => "live-figures",
         }
     }
 
@@ -79,7 +79,7 @@ impl Side {
     /// Where the server has the list that this side shows.
     pub const fn route(self) -> Option<&'static str> {
         match self {
-            Self::Story | Self::Table | Self::Members | Self::Figures => None,
+            Self::Story | Self::Table | Self::Members | Self::Metrics => None,
             Self::Sessions => Some("sessions"),
             Self::Watches => Some("watches"),
         }
@@ -95,7 +95,7 @@ pub struct Live {
     pub side: Side,
     /// What the server has told for this side, page by page.
     pub told: Vec<Reply<Listing>>,
-    pub figures: Figures,
+    pub metrics: Metrics,
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub filter: String,
     /// The rate by which sessions are sorted; `None` sorts them by ID.
@@ -120,7 +120,7 @@ impl Default for Live {
             is_lost: false,
             side: Side::Members,
             told: Vec::new(),
-            figures: Figures::default(),
+            metrics: Metrics::default(),
             filter: String::new(),
             order: None,
             znodes: Znodes::default(),

@@ -2,8 +2,8 @@
 //! the visitor looks at. Every line comes from a member.
 
 mod credentials;
-mod figures;
 mod members;
+mod metrics;
 mod tables;
 mod znodes;
 
@@ -39,7 +39,7 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
     let side = match live.side {
         Side::Members | Side::Story | Side::Table => members::side(props, &model, live),
         Side::Sessions | Side::Watches => tables::side(props, &model, live),
-        Side::Figures => figures::side(&model, live),
+        Side::Metrics => metrics::side(&model, live),
     };
     html! {
         <>

@@ -53,7 +53,7 @@ fn run(group: &Group, contestant: &mut Contestant, setup: &Setup, args: &Args) {
         let is_asked = args.selects(&name);
         // Some loads take a minute if they fail, so they are not repeated.
         let earlier = contestant.results.iter().find(|(of, _)| *of == name);
-        if !is_asked || earlier.is_some_and(|(_, figures)| figures.is_none()) {
+        if !is_asked || earlier.is_some_and(|(_, results)| results.is_none()) {
             continue;
         }
         let started = running
@@ -64,12 +64,12 @@ fn run(group: &Group, contestant: &mut Contestant, setup: &Setup, args: &Args) {
             contestant.results.push((name, None));
             return;
         };
-        let figures = stage.run(*load);
-        match &figures {
+        let results = stage.run(*load);
+        match &results {
             Ok(_) => running = Some(stage),
             Err(error) => say(&format!("     {name} failed: {error:#}")),
         }
-        contestant.results.push((name, figures.ok()));
+        contestant.results.push((name, results.ok()));
     }
 }
 

@@ -14,7 +14,7 @@ use anyhow::{Context, Result, ensure};
 use self::trees::Tree;
 use super::client::{self, CLOSE, CREATE, Client, EPHEMERAL, PERSISTENT, SET_DATA};
 use super::ensemble::{Ensemble, Kind, Setup, certificates};
-use super::observe::{ELECTIONS, Figures, LOST, beside_reader, memory};
+use super::observe::{ELECTIONS, LOST, Results, beside_reader, memory};
 use super::results::{Contestant, conclude};
 use super::{Args, folder, number, ready, run_bench};
 use crate::http::fetch;
@@ -158,13 +158,13 @@ impl<'a> Run<'a> {
         self.end()
     }
 
-    fn step(&mut self, name: &str, measure: impl FnOnce(&mut Self) -> Result<Figures>) {
-        let (name, figures) = (format!("{}: {name}", self.tree.name), measure(self));
-        match &figures {
-            Ok(figures) => say(&format!("     {name}: {figures:.2?}")),
+    fn step(&mut self, name: &str, measure: impl FnOnce(&mut Self) -> Result<Results>) {
+        let (name, results) = (format!("{}: {name}", self.tree.name), measure(self));
+        match &results {
+            Ok(results) => say(&format!("     {name}: {results:.2?}")),
             Err(error) => say(&format!("     {name} failed: {error:#}")),
         }
-        self.contestant.results.push((name, figures.ok()));
+        self.contestant.results.push((name, results.ok()));
     }
 
     /// Deletes the data, which takes gigabytes. The logs stay.
@@ -193,7 +193,7 @@ impl<'a> Run<'a> {
     }
 
     /// Creates each znode with its own request, as applications do.
-    fn fill(&self) -> Result<Figures> {
+    fn fill(&self) -> Result<Results> {
         let (count, begun) = (self.count(), Instant::now());
         let mut writer = Client::open(&self.leader()?)?;
         let create = if self.tree.is_secure {
@@ -235,7 +235,7 @@ impl<'a> Run<'a> {
         Ok(file)
     }
 
-    fn load(&self, mix: &str, seconds: u32) -> Result<Figures> {
+    fn load(&self, mix: &str, seconds: u32) -> Result<Results> {
         let ensemble = &self.ensemble;
         let warm_up = match ensemble.kind() {
             Kind::Otterkeeper => seconds.div_ceil(2).min(5),
@@ -280,7 +280,7 @@ impl<'a> Run<'a> {
         ])
     }
 
-    fn kill_all(&mut self) -> Result<Figures> {
+    fn kill_all(&mut self) -> Result<Results> {
         (0..3).for_each(|at| self.ensemble.kill(at));
         let begun = Instant::now();
         (0..3).try_for_each(|at| self.ensemble.restart(at))?;
@@ -292,7 +292,7 @@ impl<'a> Run<'a> {
     }
 
     /// Kills a follower, which misses some writes, and waits until it has applied a new one.
-    fn restart(&mut self, missed: u32, megabytes: u32, quiet: f64) -> Result<Figures> {
+    fn restart(&mut self, missed: u32, megabytes: u32, quiet: f64) -> Result<Results> {
         let (at, count) = ((self.ensemble.leader()? + 1) % 3, self.count());
         self.ensemble.kill(at);
         let writes = (0..missed).map(|number| {
@@ -323,15 +323,15 @@ impl<'a> Run<'a> {
         ])
     }
 
-    fn back_up(&mut self) -> Result<Figures> {
+    fn back_up(&mut self) -> Result<Results> {
         let file = self.ensemble.folder().join("backup");
-        let mut figures = self.observe(|| self.command(&["backup", &file.to_string_lossy()]))?;
-        figures.push(("size, MiB", file.metadata()?.len() as f64 / MIB));
+        let mut results = self.observe(|| self.command(&["backup", &file.to_string_lossy()]))?;
+        results.push(("size, MiB", file.metadata()?.len() as f64 / MIB));
         fs::remove_file(file)?;
-        Ok(figures)
+        Ok(results)
     }
 
-    fn end_session(&mut self) -> Result<Figures> {
+    fn end_session(&mut self) -> Result<Results> {
         let mut owner = Client::open(&self.leader()?)?;
         let paths = (0..self.args.znodes / 10).map(|it| format!("/ephemeral-{it}"));
         owner.stream(CREATE, paths.map(|it| client::create(&it, &[], EPHEMERAL)))?;
@@ -339,19 +339,19 @@ impl<'a> Run<'a> {
     }
 
     /// Adds what some work costs a light reader, and the elections that it causes.
-    fn observe(&self, work: impl FnOnce() -> Result<Figures>) -> Result<Figures> {
+    fn observe(&self, work: impl FnOnce() -> Result<Results>) -> Result<Results> {
         let term = wait_until(|| self.ensemble.elections())?;
-        let mut figures = beside_reader(&self.ensemble.pids(), &self.leader()?, work)?;
+        let mut results = beside_reader(&self.ensemble.pids(), &self.leader()?, work)?;
         thread::sleep(Duration::from_secs(2));
-        figures.push((
+        results.push((
             ELECTIONS,
             (wait_until(|| self.ensemble.elections())? - term) as f64,
         ));
-        Ok(figures)
+        Ok(results)
     }
 
     /// Runs a verb of the contestant against its leader.
-    fn command(&self, arguments: &[&str]) -> Result<Figures> {
+    fn command(&self, arguments: &[&str]) -> Result<Results> {
         let server = self.ensemble.http(self.ensemble.leader()?).to_string();
         let (begun, mut peak) = (Instant::now(), 0.0);
         let mut child = Command::new(&self.contestant.program)

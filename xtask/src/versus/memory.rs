@@ -39,7 +39,7 @@ const CALM: Duration = Duration::from_secs(20);
 
 /// The figures of one server.
 #[derive(Default)]
-struct Figures {
+struct Results {
     sessions_mb: f64,
     watches_mb: f64,
     /// Memory of a znode beside its path and data.
@@ -56,7 +56,7 @@ struct Figures {
 /// A figure and its bound for Otterkeeper.
 struct Row {
     what: String,
-    pick: fn(&Figures) -> f64,
+    pick: fn(&Results) -> f64,
     bound: Option<f64>,
 }
 
@@ -112,38 +112,38 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     let mut ours = None;
     for contestant in &mut contestants {
         let kind = contestant.kind;
-        let mut figures = Figures::default();
+        let mut results = Results::default();
         say(&format!(".... sessions and watches of {}", kind.name()));
         let ensemble = Ensemble::start(kind)?;
         settled(&ensemble)?;
-        connections(&ensemble, &mut figures)?;
+        connections(&ensemble, &mut results)?;
         ensemble.stop();
         say(&format!(".... znodes of {}", kind.name()));
         let ensemble = Ensemble::start(kind)?;
         settled(&ensemble)?;
-        znodes(&ensemble, &mut figures)?;
+        znodes(&ensemble, &mut results)?;
         ensemble.stop();
         say(&format!(".... a large tree in {}", kind.name()));
         let mut ensemble = Ensemble::start(kind)?;
         ready(&ensemble)?;
-        large_tree(&mut ensemble, &mut figures)?;
+        large_tree(&mut ensemble, &mut results)?;
         ensemble.stop();
-        let result = |row: Row| (row.what, Some(vec![("", (row.pick)(&figures))]));
+        let result = |row: Row| (row.what, Some(vec![("", (row.pick)(&results))]));
         contestant.results.extend(rows().into_iter().map(result));
         if kind == Kind::Otterkeeper {
-            ours = Some(figures);
+            ours = Some(results);
         }
     }
     let mut held = conclude(&contestants);
     if let Some(ours) = &ours {
         for row in rows() {
-            let (figure, Some(bound)) = ((row.pick)(ours), row.bound) else {
+            let (measurement, Some(bound)) = ((row.pick)(ours), row.bound) else {
                 continue;
             };
-            let met = figure <= bound;
+            let met = measurement <= bound;
             held &= met;
             let word = if met { "met   " } else { "MISSED" };
-            println!("{word} {} at most {bound}: {figure:.1}", row.what);
+            println!("{word} {} at most {bound}: {measurement:.1}", row.what);
         }
     }
     Ok(held)
@@ -157,7 +157,7 @@ fn settled(ensemble: &Ensemble) -> Result<()> {
 }
 
 /// Measures idle sessions, then watches, then one change that all sessions watch, at the first member.
-fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
+fn connections(ensemble: &Ensemble, results: &mut Results) -> Result<()> {
     let pid = &ensemble.pids()[0];
     // The first clients touch memory that a server needs anyway.
     let mut clients = Client::many(&ensemble.addresses()[..1], ABREAST)?;
@@ -166,14 +166,14 @@ fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
     for _ in 0..SESSIONS / GROUP {
         let started = Instant::now();
         clients.extend(Client::many(&ensemble.addresses()[..1], GROUP)?);
-        figures.sessions_s += started.elapsed().as_secs_f64();
+        results.sessions_s += started.elapsed().as_secs_f64();
         ping(&mut clients)?;
     }
     thread::sleep(SETTLE / 5);
-    figures.sessions_mb = megabytes(before, resident(pid)?);
+    results.sessions_mb = megabytes(before, resident(pid)?);
     say(&format!(
         "     {SESSIONS} sessions: {:.1} MB",
-        figures.sessions_mb
+        results.sessions_mb
     ));
 
     ping(&mut clients)?;
@@ -187,10 +187,10 @@ fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
         }
     }
     thread::sleep(SETTLE / 5);
-    figures.watches_mb = megabytes(before, resident(pid)?);
+    results.watches_mb = megabytes(before, resident(pid)?);
     say(&format!(
         "     {WATCHES} watches: {:.1} MB",
-        figures.watches_mb
+        results.watches_mb
     ));
 
     ping(&mut clients)?;
@@ -212,18 +212,18 @@ fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
                 .frame()
                 .context("a session received no watch event")?;
         }
-        figures
+        results
             .fan_out_ms
             .push(started.elapsed().as_secs_f64() * 1_000.0);
         writer.answer()?;
     }
-    let fan_out = median(figures.fan_out_ms.clone());
+    let fan_out = median(results.fan_out_ms.clone());
     say(&format!("     one change to {AUDIENCE}: {fan_out:.1} ms"));
     Ok(())
 }
 
 /// Creates a million znodes and returns the mean growth of the members.
-fn znodes(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
+fn znodes(ensemble: &Ensemble, results: &mut Results) -> Result<()> {
     let mut client = Client::many(&ensemble.addresses()[..1], 1)?.remove(0);
     client.ask(CREATE, &create("/many"))?;
     thread::sleep(SETTLE / 5);
@@ -256,12 +256,12 @@ fn znodes(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
     say(&format!(
         "     {ZNODES} znodes: {grown:.0?} bytes each, member by member"
     ));
-    figures.bytes_per_znode = median(grown);
+    results.bytes_per_znode = median(grown);
     Ok(())
 }
 
 /// Creates a million znodes of 100 B one by one. Measures all memory of the members, and then the start of a follower.
-fn large_tree(ensemble: &mut Ensemble, figures: &mut Figures) -> Result<()> {
+fn large_tree(ensemble: &mut Ensemble, results: &mut Results) -> Result<()> {
     let keys = ZNODES.to_string();
     bench(
         ensemble,
@@ -274,9 +274,9 @@ fn large_tree(ensemble: &mut Ensemble, figures: &mut Figures) -> Result<()> {
             .try_fold(0, |most, pid| resident(pid).map(|bytes| bytes.max(most)));
         bytes.map(|bytes| bytes as f64 / f64::from(1 << 20))
     };
-    figures.busy_mib = largest()?;
+    results.busy_mib = largest()?;
     thread::sleep(CALM);
-    figures.calm_mib = largest()?;
+    results.calm_mib = largest()?;
 
     let follower = (ensemble.leader()? + 1) % pids.len();
     let address = &ensemble.addresses()[follower..=follower];
@@ -289,7 +289,7 @@ fn large_tree(ensemble: &mut Ensemble, figures: &mut Figures) -> Result<()> {
         }
         thread::sleep(Duration::from_millis(10));
     }
-    figures.start_s = started.elapsed().as_secs_f64();
+    results.start_s = started.elapsed().as_secs_f64();
     Ok(())
 }
 

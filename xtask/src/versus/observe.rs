@@ -10,7 +10,7 @@ use anyhow::{Result, anyhow};
 use crate::versus::client::{Client, GET_DATA, read};
 
 /// The labels and values of one load's figures.
-pub(super) type Figures = Vec<(&'static str, f64)>;
+pub(super) type Results = Vec<(&'static str, f64)>;
 
 pub(super) const ELECTIONS: &str = "elections";
 pub(super) const LOST: &str = "connections lost";
@@ -25,16 +25,16 @@ pub(super) fn is_harm((label, value): (&str, f64)) -> bool {
 }
 
 /// Harm gets a row only if there was any.
-pub(super) fn is_shown(figure: (&str, f64)) -> bool {
-    is_harm(figure) || ![ELECTIONS, LOST].contains(&figure.0)
+pub(super) fn is_shown(result: (&str, f64)) -> bool {
+    is_harm(result) || ![ELECTIONS, LOST].contains(&result.0)
 }
 
 /// Runs a load beside a light reader at this server. Adds the reader's waits, and the members' peak memory.
 pub(super) fn beside_reader(
     pids: &[String],
     address: &str,
-    load: impl FnOnce() -> Result<Figures>,
-) -> Result<Figures> {
+    load: impl FnOnce() -> Result<Results>,
+) -> Result<Results> {
     thread::sleep(SETTLE);
     for pid in pids {
         // Resets the peak. A member that is down has none.
@@ -42,28 +42,28 @@ pub(super) fn beside_reader(
     }
     let mut reader = Client::with_timeout(address, READER_TIMEOUT_MS)?;
     let is_done = AtomicBool::new(false);
-    let (figures, read) = thread::scope(|scope| {
+    let (results, read) = thread::scope(|scope| {
         let read = scope.spawn(|| read_lightly(&mut reader, &is_done));
-        let figures = load();
+        let results = load();
         is_done.store(true, Ordering::Relaxed);
-        (figures, read.join())
+        (results, read.join())
     });
     let (mut waits, is_lost) = read.map_err(|_| anyhow!("the light reader has panicked"))?;
     waits.sort_by(f64::total_cmp);
     let percentile = |percent: usize| waits[(waits.len() * percent).div_ceil(100) - 1];
-    let mut figures = figures?;
-    let lost = figures
+    let mut results = results?;
+    let lost = results
         .extract_if(.., |it| it.0 == LOST)
         .map(|it| it.1)
         .sum::<f64>();
-    figures.extend([
+    results.extend([
         ("light reader, p50 ms", percentile(50)),
         ("light reader, p99 ms", percentile(99)),
         ("light reader, longest ms", percentile(100)),
         ("peak memory of a member, MiB", memory(pids, "VmHWM:")),
         (LOST, lost + f64::from(u8::from(is_lost))),
     ]);
-    Ok(figures)
+    Ok(results)
 }
 
 /// The waits of all reads, and whether the last one has failed.

@@ -8,7 +8,7 @@ use anyhow::Result;
 use serde_json::{Value, json};
 
 use super::ensemble::{Ensemble, Kind};
-use super::observe::{Figures, LOST};
+use super::observe::{LOST, Results};
 use super::results::{Contestant, conclude};
 use super::{Args, bench, folder, number, placed, ready, run_bench, warm_up};
 use crate::screen::say;
@@ -107,7 +107,7 @@ impl Load {
         run_bench(&[&["bench", "--json"], target, &flags].concat())
     }
 
-    fn on_ensemble(&self, ensemble: &Ensemble, args: &Args) -> Result<Figures> {
+    fn on_ensemble(&self, ensemble: &Ensemble, args: &Args) -> Result<Results> {
         let servers = placed(ensemble.addresses(), ensemble.leader()?, args.at_leader);
         let pids = ensemble.pids();
         let mut target = vec!["--zk", &servers];
@@ -121,7 +121,7 @@ impl Load {
 }
 
 /// The latencies are those of the reads, if there are any.
-fn results_of(report: &Value) -> Figures {
+fn results_of(report: &Value) -> Results {
     let latencies = report.get("read").unwrap_or(&report["write"]);
     let mut results = vec![
         ("per second", number(report, "per_second")),
@@ -145,7 +145,7 @@ fn start(kind: Kind) -> Result<Ensemble> {
 }
 
 /// Kills the leader under the writes of one client, and starts it again.
-fn kill_leader(ensemble: &mut Ensemble) -> Result<Figures> {
+fn kill_leader(ensemble: &mut Ensemble) -> Result<Results> {
     let leader = ensemble.leader()?;
     let pids = ensemble.pids();
     let failover = ["--failover", "--seconds", "8", "--kill-pid", &pids[leader]];

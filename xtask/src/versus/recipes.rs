@@ -10,13 +10,13 @@ use anyhow::{Result, ensure};
 
 use self::program::Library;
 use super::ensemble::{Ensemble, Kind};
-use super::observe::Figures;
+use super::observe::Results;
 use super::program::Program;
 use super::results::{Contestant, conclude};
 use super::{Args, deployed, median, ready, server, warm_up};
 use crate::screen::say;
 
-type Load = fn(&Stage<'_>) -> Result<Figures>;
+type Load = fn(&Stage<'_>) -> Result<Results>;
 
 /// Each program is killed afterwards, so the one with the most sessions comes last.
 const LOADS: [(&str, Load); 6] = [
@@ -73,8 +73,8 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
                 span,
             };
             for (name, load) in LOADS.into_iter().filter(|(name, _)| args.selects(name)) {
-                let figures = load(&stage).inspect_err(|it| say(&format!("     {name}: {it:#}")));
-                contestant.results.push((name.into(), figures.ok()));
+                let measured = load(&stage).inspect_err(|it| say(&format!("     {name}: {it:#}")));
+                contestant.results.push((name.into(), measured.ok()));
             }
         }
     }
@@ -83,7 +83,7 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     Ok(contestants
         .iter()
         .flat_map(|it| &it.results)
-        .all(|(_, figures)| figures.is_some()))
+        .all(|(_, measured)| measured.is_some()))
 }
 
 struct Stage<'a> {
@@ -120,7 +120,7 @@ impl Stage<'_> {
         Ok([done / seconds, entries / done, bytes / done])
     }
 
-    fn queue(&self, words: &str) -> Result<Figures> {
+    fn queue(&self, words: &str) -> Result<Results> {
         let [rate, entries, bytes] = self.sample(words)?;
         Ok(vec![
             ("jobs a second", rate),
@@ -129,12 +129,12 @@ impl Stage<'_> {
         ])
     }
 
-    fn lock(&self) -> Result<Figures> {
+    fn lock(&self) -> Result<Results> {
         let [rate, ..] = self.sample("/lock lock 16")?;
         Ok(vec![("handovers a second", rate)])
     }
 
-    fn crash(&self) -> Result<Figures> {
+    fn crash(&self) -> Result<Results> {
         let mut holder = self.library.start(&self.ensemble, "/crash hold 1")?;
         holder.ask()?;
         drop(holder);
@@ -146,7 +146,7 @@ impl Stage<'_> {
         )])
     }
 
-    fn setting(&self) -> Result<Figures> {
+    fn setting(&self) -> Result<Results> {
         let mut program = self.warmed_up("/config config 1000")?;
         let times = (0..15).map(|_| program.ask()).collect::<Result<_>>()?;
         Ok(vec![("ms until the last has it", median(times))])

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use comfy_table::{CellAlignment, Table, presets};
 
 use super::ensemble::Kind;
-use super::observe::{self, Figures};
+use super::observe::{self, Results};
 use super::{Args, median, server};
 
 const BASELINE: &str = "baseline";
@@ -16,7 +16,7 @@ pub(super) struct Contestant {
     pub(super) kind: Kind,
     pub(super) program: PathBuf,
     /// For each load that has run, its name, and its figures unless it has failed.
-    pub(super) results: Vec<(String, Option<Figures>)>,
+    pub(super) results: Vec<(String, Option<Results>)>,
 }
 
 impl Contestant {
@@ -50,16 +50,16 @@ pub(super) fn conclude(contestants: &[Contestant]) -> bool {
     let ours = contestants
         .iter()
         .filter(|it| it.name == Kind::Otterkeeper.name());
-    let is_harmless = |figures: &Figures| figures.iter().all(|it| !observe::is_harm(*it));
+    let is_harmless = |measured: &Results| measured.iter().all(|it| !observe::is_harm(*it));
     let mut results = ours.flat_map(|it| &it.results);
-    results.all(|(_, figures)| figures.as_ref().is_some_and(is_harmless))
+    results.all(|(_, measured)| measured.as_ref().is_some_and(is_harmless))
 }
 
 /// Each figure's median and range over the rounds, with a column for each server.
 fn table(contestants: &[Contestant]) -> Table {
     let mut rows: Vec<(&str, &str)> = Vec::new();
-    for (name, figures) in contestants.iter().flat_map(|it| &it.results) {
-        let labels = figures
+    for (name, results) in contestants.iter().flat_map(|it| &it.results) {
+        let labels = results
             .iter()
             .flatten()
             .filter(|it| observe::is_shown(**it));
@@ -91,9 +91,9 @@ fn table(contestants: &[Contestant]) -> Table {
 /// A figure of one server; without a label, how often the load has failed.
 fn cell(contestant: &Contestant, name: &str, label: &str) -> String {
     let rounds = || contestant.results.iter().filter(|(of, _)| of == name);
-    let figures = rounds().flat_map(|(_, figures)| figures.iter().flatten());
-    let values: Vec<f64> = figures.filter(|it| it.0 == label).map(|it| it.1).collect();
-    let failed = rounds().filter(|(_, figures)| figures.is_none()).count();
+    let results = rounds().flat_map(|(_, results)| results.iter().flatten());
+    let values: Vec<f64> = results.filter(|it| it.0 == label).map(|it| it.1).collect();
+    let failed = rounds().filter(|(_, results)| results.is_none()).count();
     if label.is_empty() && 0 < failed {
         return format!("failed {failed} of {}", rounds().count());
     }

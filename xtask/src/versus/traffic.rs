@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::ensemble::{Ensemble, Kind, Setup, certificates};
-use super::observe::Figures;
+use super::observe::Results;
 use super::results::{Contestant, conclude};
 use super::{Args, folder, number, ready, run_bench};
 use crate::screen::say;
@@ -60,8 +60,8 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
         for (name, load) in loads {
             say(&format!(".... {name}"));
             let run = |target: &[String]| {
-                let figures = bench(load, target, args.seconds);
-                figures.inspect_err(|it| say(&format!("     {it:#}"))).ok()
+                let results = bench(load, target, args.seconds);
+                results.inspect_err(|it| say(&format!("     {it:#}"))).ok()
             };
             for target in &targets {
                 if target.ensemble.kind() == Kind::ZooKeeper {
@@ -120,7 +120,7 @@ impl Target {
 }
 
 /// The rate, and then the CPU time.
-fn bench(load: &str, target: &[String], seconds: u32) -> Result<Figures> {
+fn bench(load: &str, target: &[String], seconds: u32) -> Result<Results> {
     let seconds = format!("--seconds={seconds}");
     let mut arguments = vec!["bench", "--json", &seconds, "--traffic"];
     arguments.extend(load.split(' ').chain(target.iter().map(String::as_str)));

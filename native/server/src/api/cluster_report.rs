@@ -29,7 +29,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use self::report::Summarize;
 use super::ms_since_1970;
 use crate::driver::NodeHandle;
-use crate::driver::samples::{EVERY, Figures};
+use crate::driver::samples::{EVERY, MetricHistory};
 use crate::peer::{NotAsked, Peers};
 use crate::telemetry::incidents::{Incident, note};
 
@@ -52,8 +52,9 @@ const TRANSFER_LIMIT: Duration = Duration::from_secs(60);
 pub(crate) enum Question {
     /// What the member does and holds.
     Report,
-    /// The figures of its last hour.
-    Figures,
+    /// The metrics of its last hour.
+    #[serde(rename = "figures")]
+    MetricHistory,
     /// Its clients.
     Sessions(SessionFilter),
     /// Its clients and members without TLS. An older version would ignore a field in the filter, and list all.
@@ -72,8 +73,8 @@ pub(crate) enum Question {
 
 /// Answers the questions of members and takes samples, for as long as it is polled.
 pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
-    let figures = Rc::new(RefCell::new(Figures::default()));
-    let known = Rc::clone(&figures);
+    let metric_history = Rc::new(RefCell::new(MetricHistory::default()));
+    let known = Rc::clone(&metric_history);
     peers.answer_with(Box::new(move |peers, question| {
         Box::pin(answer(peers, summarize, Rc::clone(&known), question))
     }));
@@ -83,7 +84,7 @@ pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
     loop {
         samples.tick().await;
         let now_ms = ms_since_1970(SystemTime::now());
-        figures
+        metric_history
             .borrow_mut()
             .sample(peers.lifecycle().node().as_ref(), now_ms);
     }
@@ -92,12 +93,12 @@ pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
 async fn answer(
     peers: Peers,
     summarize: Summarize,
-    figures: Rc<RefCell<Figures>>,
+    metric_history: Rc<RefCell<MetricHistory>>,
     question: Value,
 ) -> Value {
     match serde_json::from_value(question) {
         Ok(Question::Report) => json!(report::of_member(&peers, summarize)),
-        Ok(Question::Figures) => json!(figures.borrow().samples()),
+        Ok(Question::MetricHistory) => json!(metric_history.borrow().samples()),
         Ok(Question::Sessions(filter)) => clients::own_sessions(&peers, filter).await,
         Ok(Question::Plain(filter)) => clients::own_plain(&peers, filter).await,
         Ok(Question::Watches(filter)) => clients::own_watches(&peers, filter).await,
@@ -133,8 +134,8 @@ async fn answer(
 ///
 /// # Errors
 /// Why they are not known.
-pub(crate) async fn figures(peers: &Peers, of: NodeId) -> Result<api::Figures, String> {
-    let answer = ask(peers, of, &Question::Figures).await?;
+pub(crate) async fn metric_history(peers: &Peers, of: NodeId) -> Result<api::Figures, String> {
+    let answer = ask(peers, of, &Question::MetricHistory).await?;
     let samples = serde_json::from_value(answer)
         .map_err(|error| format!("cannot read the metrics of member {of}: {error}"))?;
     Ok(api::Figures {

@@ -90,14 +90,14 @@ fn rounded(value: f64) -> f64 {
 
 /// The samples of the last hour.
 #[derive(Default)]
-pub(crate) struct Figures {
+pub(crate) struct MetricHistory {
     /// Oldest first. A stretch in which the server had no node has no sample.
     samples: VecDeque<Option<Sample>>,
     last: Option<(Instant, Totals)>,
     until_ms: u64,
 }
 
-impl Figures {
+impl MetricHistory {
     /// Adds the sample of the time since the last call. `now_ms` is the date.
     pub(crate) fn sample(&mut self, node: Option<&NodeHandle>, now_ms: u64) {
         let now = Instant::now();
@@ -150,9 +150,9 @@ impl Figures {
         }
     }
 
-    fn list<T>(&self, figure: fn(&Sample) -> Option<T>) -> Vec<Option<T>> {
+    fn list<T>(&self, metric: fn(&Sample) -> Option<T>) -> Vec<Option<T>> {
         let samples = self.samples.iter();
-        samples.map(|sample| figure(sample.as_ref()?)).collect()
+        samples.map(|sample| metric(sample.as_ref()?)).collect()
     }
 }
 
@@ -162,16 +162,16 @@ mod tests {
 
     #[test]
     fn an_hour_is_kept_and_gaps_are_shown() {
-        let mut figures = Figures::default();
+        let mut metric_history = MetricHistory::default();
         let sample = |writes| Sample {
             writes,
             ..Sample::default()
         };
-        (0..400).for_each(|second| figures.push(Some(sample(f64::from(second))), 0));
-        figures.skip(Duration::from_secs(11));
-        figures.skip(Duration::from_secs(19));
-        figures.push(None, 7);
-        let samples = figures.samples();
+        (0..400).for_each(|second| metric_history.push(Some(sample(f64::from(second))), 0));
+        metric_history.skip(Duration::from_secs(11));
+        metric_history.skip(Duration::from_secs(19));
+        metric_history.push(None, 7);
+        let samples = metric_history.samples();
         assert_eq!(
             (samples.writes.len(), samples.writes[0]),
             (KEPT, Some(42.0))

@@ -208,7 +208,7 @@ impl Args {
 /// If a server cannot be reached, opens no session, refuses to create the znodes, or has
 /// none of those that should exist.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let figures = if let Some(directory) = &args.fsync_probe {
+    let results = if let Some(directory) = &args.fsync_probe {
         let (rate, latencies) = sync_rate::run(directory, args.seconds)
             .with_context(|| format!("cannot measure the disk at {}", directory.display()))?;
         json!({
@@ -225,9 +225,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         measure_load(args)?
     };
     if args.json {
-        outln!("{figures}")
+        outln!("{results}")
     } else {
-        print_plainly(&figures, 0)
+        print_plainly(&results, 0)
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -272,7 +272,7 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         seed: args.seed,
     };
     let bar = styled_progress(Some(args.seconds.as_millis() as u64), "{bar:40} {msg}");
-    let figures =
+    let results =
         load::run(&plan, paths, &mut |stage| show(&bar, &stage)).context("the benchmark failed")?;
     bar.finish_and_clear();
     if floor.is_none() && args.paths.is_none() {
@@ -284,14 +284,14 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
             args.root
         );
     }
-    Ok(report(args, &figures, servers.len(), keys))
+    Ok(report(args, &results, servers.len(), keys))
 }
 
-fn report(args: &Args, figures: &load::Figures, servers: usize, keys: u32) -> Value {
+fn report(args: &Args, results: &load::Results, servers: usize, keys: u32) -> Value {
     let is_floor = args.floor.is_some();
-    let operations = figures.reads.len() + figures.writes.len();
+    let operations = results.reads.len() + results.writes.len();
     let per_100k = |seconds: f64| round(seconds * 100_000.0 / operations.max(1) as f64);
-    let refused: Vec<_> = figures
+    let refused: Vec<_> = results
         .errors
         .iter()
         .map(|(code, count)| json!([code, count]))
@@ -304,23 +304,23 @@ fn report(args: &Args, figures: &load::Figures, servers: usize, keys: u32) -> Va
         "reads_percent": args.reads,
         "value_bytes": args.value_bytes,
         "keys": keys,
-        "seconds": round(figures.seconds),
+        "seconds": round(results.seconds),
         "operations": operations,
-        "per_second": round(operations as f64 / figures.seconds),
+        "per_second": round(operations as f64 / results.seconds),
         "refused": refused,
-        "lost_connections": figures.lost_connections,
-        "client_cpu_s": round(figures.client_cpu),
-        "client_cpu_s_per_100k": per_100k(figures.client_cpu),
+        "lost_connections": results.lost_connections,
+        "client_cpu_s": round(results.client_cpu),
+        "client_cpu_s_per_100k": per_100k(results.client_cpu),
     });
-    if !figures.reads.is_empty() {
-        report["read"] = percentiles(&figures.reads);
+    if !results.reads.is_empty() {
+        report["read"] = percentiles(&results.reads);
     }
-    if !figures.writes.is_empty() {
-        report["write"] = percentiles(&figures.writes);
+    if !results.writes.is_empty() {
+        report["write"] = percentiles(&results.writes);
     }
     if is_floor || !args.server_pid.is_empty() {
-        report["server_cpu_s"] = round(figures.server_cpu);
-        report["server_cpu_s_per_100k"] = per_100k(figures.server_cpu);
+        report["server_cpu_s"] = round(results.server_cpu);
+        report["server_cpu_s_per_100k"] = per_100k(results.server_cpu);
     }
     report
 }
@@ -336,18 +336,18 @@ fn measure_failover(args: &Args) -> anyhow::Result<Value> {
         span: args.seconds,
         kill: args.kill_pid.map(|pid| (pid, args.after)),
     };
-    let figures = failover::run(&plan).context("cannot measure the failover")?;
+    let results = failover::run(&plan).context("cannot measure the failover")?;
     let ms = |span: Duration| round(span.as_secs_f64() * 1_000.0);
     Ok(json!({
         "kind": "failover",
-        "longest_gap_ms": ms(figures.longest_gap),
-        "gap_began_ms": ms(figures.gap_began),
-        "gap_at_kill_ms": figures.gap_at_kill.map(ms),
-        "killed_ms": figures.killed.map(ms),
-        "writes": figures.writes,
-        "refused": figures.errors,
-        "lost_connections": figures.lost_connections,
-        "lost_sessions": figures.lost_sessions,
+        "longest_gap_ms": ms(results.longest_gap),
+        "gap_began_ms": ms(results.gap_began),
+        "gap_at_kill_ms": results.gap_at_kill.map(ms),
+        "killed_ms": results.killed.map(ms),
+        "writes": results.writes,
+        "refused": results.errors,
+        "lost_connections": results.lost_connections,
+        "lost_sessions": results.lost_sessions,
     }))
 }
 
@@ -405,13 +405,13 @@ fn percentiles(latencies: &Histogram<u64>) -> Value {
 }
 
 /// Rounds to three decimal places.
-fn round(figure: f64) -> Value {
-    json!((figure * 1_000.0).round() / 1_000.0)
+fn round(result: f64) -> Value {
+    json!((result * 1_000.0).round() / 1_000.0)
 }
 
 /// Prints one `name value` a line. Nested values are indented.
-fn print_plainly(figures: &Value, depth: usize) {
-    let Value::Object(fields) = figures else {
+fn print_plainly(results: &Value, depth: usize) {
+    let Value::Object(fields) = results else {
         return;
     };
     for (name, value) in fields {

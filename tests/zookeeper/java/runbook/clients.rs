@@ -17,7 +17,7 @@ pub(super) struct Clients {
 pub(super) struct Outcome {
     /// The children of `/writes` whose creation was acknowledged.
     pub(super) acknowledged: BTreeSet<String>,
-    figures: BTreeMap<String, u64>,
+    results: BTreeMap<String, u64>,
 }
 
 impl Clients {
@@ -42,13 +42,13 @@ impl Clients {
         fs::write(self.folder.join("moved"), "").expect("there is room");
         assert!(self.java.ends().success(), "{}", self.java.log());
         let read = |name| fs::read_to_string(self.folder.join(name)).expect("it was written");
-        let figure = |line: &str| {
+        let result = |line: &str| {
             let (name, number) = line.split_once('=').expect("NAME=NUMBER");
             (name.to_owned(), number.parse().expect("a number"))
         };
         Outcome {
             acknowledged: read("acknowledged").lines().map(str::to_owned).collect(),
-            figures: read("figures").lines().map(figure).collect(),
+            results: read("figures").lines().map(result).collect(),
         }
     }
 }
@@ -56,27 +56,27 @@ impl Clients {
 impl Outcome {
     pub(super) fn assert_no_write_was_lost(&self) {
         assert!(200 <= self.acknowledged.len(), "{self}");
-        assert_eq!(self.figures["writes lost"], 0, "{self}");
+        assert_eq!(self.results["writes lost"], 0, "{self}");
     }
 
     pub(super) fn assert_sessions_survived(&self) {
-        assert!(0 < self.figures["reconnects of the holder"], "{self}");
+        assert!(0 < self.results["reconnects of the holder"], "{self}");
         for name in [
             "sessions lost",
             "locks lost",
             "second holders",
             "watches missed",
         ] {
-            assert_eq!(self.figures[name], 0, "{self}");
+            assert_eq!(self.results[name], 0, "{self}");
         }
-        assert_eq!(self.figures["hand-overs of the lock"], 1, "{self}");
+        assert_eq!(self.results["hand-overs of the lock"], 1, "{self}");
     }
 }
 
 impl Display for Outcome {
     fn fmt(&self, out: &mut Formatter<'_>) -> fmt::Result {
         write!(out, "writes acknowledged: {}", self.acknowledged.len())?;
-        let mut figures = self.figures.iter();
-        figures.try_for_each(|(name, number)| write!(out, ", {name}: {number}"))
+        let mut results = self.results.iter();
+        results.try_for_each(|(name, number)| write!(out, ", {name}: {number}"))
     }
 }

@@ -12,7 +12,7 @@ use crate::versus::client::{
     CLOSE, CREATE, Client, EPHEMERAL, MULTI, PERSISTENT, SET_DATA, create, multi, set,
 };
 use crate::versus::ensemble::Ensemble;
-use crate::versus::observe::{ELECTIONS, Figures, LOST, beside_reader, memory, ms_since};
+use crate::versus::observe::{ELECTIONS, LOST, Results, beside_reader, memory, ms_since};
 use crate::versus::{Args, number, placed, run_bench};
 
 const LARGE_WRITES: usize = 200;
@@ -28,7 +28,7 @@ const TLS_CLIENTS: usize = 5_000;
 const MISSED: (usize, usize) = (700, 100_000);
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(120);
 
-pub(super) type Load = fn(&mut Stage<'_>) -> Result<Figures>;
+pub(super) type Load = fn(&mut Stage<'_>) -> Result<Results>;
 /// The name of a load at a scale.
 type Name = fn(usize) -> String;
 
@@ -147,11 +147,11 @@ impl<'a> Stage<'a> {
     }
 
     /// Runs a load, and adds the elections that it has caused.
-    pub(super) fn run(&mut self, load: Load) -> Result<Figures> {
+    pub(super) fn run(&mut self, load: Load) -> Result<Results> {
         let before = self.ensemble.elections()?;
-        let mut figures = load(self)?;
-        figures.push((ELECTIONS, (self.ensemble.elections()? - before) as f64));
-        Ok(figures)
+        let mut results = load(self)?;
+        results.push((ELECTIONS, (self.ensemble.elections()? - before) as f64));
+        Ok(results)
     }
 
     /// The leader's address for 0, and the followers' for 1 and 2.
@@ -170,7 +170,7 @@ impl<'a> Stage<'a> {
         Ok(report)
     }
 
-    fn even(&self, flags: &[&str]) -> Result<Figures> {
+    fn even(&self, flags: &[&str]) -> Result<Results> {
         let seconds = format!("--seconds={}", self.args.seconds);
         let report = self.bench(&[flags, &[&seconds]].concat())?;
         let waits = report.get("write").unwrap_or(&report["read"]);
@@ -183,13 +183,13 @@ impl<'a> Stage<'a> {
             .collect())
     }
 
-    fn peak(&mut self) -> Result<Figures> {
-        let figures = self.even(&["-c=64", "-w=16"])?;
-        self.peak = Some(figures[0].1);
-        Ok(figures)
+    fn peak(&mut self) -> Result<Results> {
+        let results = self.even(&["-c=64", "-w=16"])?;
+        self.peak = Some(results[0].1);
+        Ok(results)
     }
 
-    fn overwrite_degraded(&mut self) -> Result<Figures> {
+    fn overwrite_degraded(&mut self) -> Result<Results> {
         let keys = format!("--keys={}", VALUES * self.args.scale);
         let load = [
             &keys,
@@ -220,7 +220,7 @@ impl<'a> Stage<'a> {
         ])
     }
 
-    fn overload(&mut self) -> Result<Figures> {
+    fn overload(&mut self) -> Result<Results> {
         let peak = match self.peak {
             Some(peak) => peak,
             None => self.peak()?[0].1,
@@ -250,7 +250,7 @@ impl<'a> Stage<'a> {
     }
 
     /// Times one client's job beside a light reader at the same server.
-    fn timed(&self, address: &str, job: impl FnOnce() -> Result<()>) -> Result<Figures> {
+    fn timed(&self, address: &str, job: impl FnOnce() -> Result<()>) -> Result<Results> {
         beside_reader(&self.ensemble.pids(), address, || {
             let begun = Instant::now();
             job()?;
@@ -258,7 +258,7 @@ impl<'a> Stage<'a> {
         })
     }
 
-    fn large_writes(&self, after_leader: usize) -> Result<Figures> {
+    fn large_writes(&self, after_leader: usize) -> Result<Results> {
         let (address, path) = (self.member(after_leader)?, format!("/large-{after_leader}"));
         let mut writer = Client::open(&address)?;
         writer.ask(CREATE, &create(&path, &[], PERSISTENT))?;
@@ -267,7 +267,7 @@ impl<'a> Stage<'a> {
         self.timed(&address, || writer.pipeline(SET_DATA, &write, count))
     }
 
-    fn close(&self) -> Result<Figures> {
+    fn close(&self) -> Result<Results> {
         let address = self.member(1)?;
         let mut owner = Client::open(&address)?;
         fill(
@@ -279,7 +279,7 @@ impl<'a> Stage<'a> {
         self.timed(&address, || owner.ask(CLOSE, &[]))
     }
 
-    fn reconnect(&self) -> Result<Figures> {
+    fn reconnect(&self) -> Result<Results> {
         let certificates = self.certificates.as_ref().context("there is no TLS")?;
         let flags = [
             "bench".into(),
@@ -294,7 +294,7 @@ impl<'a> Stage<'a> {
     }
 
     /// Times a follower from its start until it has the last znode that it has missed.
-    fn catch_up(&mut self) -> Result<Figures> {
+    fn catch_up(&mut self) -> Result<Results> {
         let (leader, far) = (self.member(0)?, self.member(1)?);
         let (place, count) = (
             (self.ensemble.leader()? + 1) % 3,

@@ -32,7 +32,7 @@ pub(super) struct Plan<'a> {
 }
 
 #[derive(Default)]
-pub(super) struct Figures {
+pub(super) struct Results {
     pub(super) writes: u64,
     pub(super) longest_gap: Duration,
     /// Start of the longest gap, counted from the start of the measurement.
@@ -47,8 +47,8 @@ pub(super) struct Figures {
     pub(super) killed: Option<Duration>,
 }
 
-pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
-    let mut figures = Figures::default();
+pub(super) fn run(plan: &Plan<'_>) -> io::Result<Results> {
+    let mut results = Results::default();
     let mut server = first_server(plan.servers);
     let mut session = Session::default();
     let mut link = None;
@@ -70,7 +70,7 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
                 }
                 Err(error) => {
                     if error.kind() == io::ErrorKind::NotFound {
-                        figures.lost_sessions += 1;
+                        results.lost_sessions += 1;
                         session = Session::default();
                     }
                     server = (server + 1) % plan.servers.len();
@@ -82,18 +82,18 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
         count = count.wrapping_add(1);
         match open.call(&plan.write, keys.path(count % keys.count), u64::from(count)) {
             Ok(0) => written.push(start.elapsed()),
-            Ok(_) => figures.errors += 1,
+            Ok(_) => results.errors += 1,
             Err(_) => {
-                figures.lost_connections += 1;
+                results.lost_connections += 1;
                 link = None;
                 server = (server + 1) % plan.servers.len();
             }
         }
     }
-    figures.writes = written.len() as u64;
+    results.writes = written.len() as u64;
     // The time since the last write counts as a gap too.
     written.push(start.elapsed());
-    (figures.longest_gap, figures.gap_began) = longest_gap(&written, Duration::ZERO..Duration::MAX)
+    (results.longest_gap, results.gap_began) = longest_gap(&written, Duration::ZERO..Duration::MAX)
         .ok_or_else(|| io::Error::other("no write succeeded"))?;
     if let Some(open) = link {
         open.close();
@@ -102,10 +102,10 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
         let killed = killer
             .join()
             .map_err(|_| io::Error::other("the thread that kills the process panicked"))??;
-        figures.killed = Some(killed);
-        figures.gap_at_kill = longest_gap(&written, after..killed + AFTERMATH).map(|(gap, _)| gap);
+        results.killed = Some(killed);
+        results.gap_at_kill = longest_gap(&written, after..killed + AFTERMATH).map(|(gap, _)| gap);
     }
-    Ok(figures)
+    Ok(results)
 }
 
 /// Length and start of the longest gap between these moments that reaches into `period`.

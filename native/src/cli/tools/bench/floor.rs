@@ -391,9 +391,9 @@ mod tests {
             seed: 1,
         };
         let paths = Paths::Numbered(Numbered::new("/bench", 10));
-        let figures = load::run(&plan, paths, &mut |_| {}).expect("a load");
-        assert!(!figures.reads.is_empty() && !figures.writes.is_empty());
-        assert!(figures.errors.is_empty() && figures.lost_connections == 0);
+        let results = load::run(&plan, paths, &mut |_| {}).expect("a load");
+        assert!(!results.reads.is_empty() && !results.writes.is_empty());
+        assert!(results.errors.is_empty() && results.lost_connections == 0);
         assert!(0.0 < floor.cpu_seconds());
     }
 }

@@ -59,7 +59,7 @@ pub(super) struct Churn {
     pub(super) run: u32,
 }
 
-pub(super) struct Figures {
+pub(super) struct Results {
     pub(super) seconds: f64,
     /// Latencies of reads in ns. The number of values is the number of operations.
     pub(super) reads: Histogram<u64>,
@@ -83,7 +83,7 @@ pub(super) fn run(
     plan: &Plan<'_>,
     paths: Paths,
     progress: &mut dyn FnMut(Stage),
-) -> io::Result<Figures> {
+) -> io::Result<Results> {
     Load::new(plan, paths)?.run(progress)
 }
 
@@ -134,7 +134,7 @@ impl<'a> Load<'a> {
         })
     }
 
-    fn run(mut self, progress: &mut dyn FnMut(Stage)) -> io::Result<Figures> {
+    fn run(mut self, progress: &mut dyn FnMut(Stage)) -> io::Result<Results> {
         progress(Stage::Opening);
         let limit = Instant::now() + OPEN_LIMIT;
         while !self.conns.iter().all(Conn::is_open) {
@@ -150,12 +150,12 @@ impl<'a> Load<'a> {
         while Instant::now() < limit {
             self.turn()?;
         }
-        let figures = self.measure(progress)?;
+        let results = self.measure(progress)?;
         self.close()?;
-        Ok(figures)
+        Ok(results)
     }
 
-    fn measure(&mut self, progress: &mut dyn FnMut(Stage)) -> io::Result<Figures> {
+    fn measure(&mut self, progress: &mut dyn FnMut(Stage)) -> io::Result<Results> {
         self.shared.reset_statistics();
         let (server_cpu, client_cpu) = self.cpu_seconds()?;
         let start = Instant::now();
@@ -175,7 +175,7 @@ impl<'a> Load<'a> {
             }
         };
         let after = self.cpu_seconds()?;
-        Ok(Figures {
+        Ok(Results {
             seconds: elapsed.as_secs_f64(),
             reads: self.shared.reads.clone(),
             writes: self.shared.writes.clone(),

@@ -52,7 +52,7 @@ const CASES: [Timeouts; 2] = [
 
 /// Measures all cases, and prints a table of each. Returns all figures.
 pub(super) fn measure(seed: u64) -> Value {
-    let figures = CASES.iter().map(|timeouts| {
+    let results = CASES.iter().map(|timeouts| {
         let latencies = latencies(timeouts, seed);
         let (elections, gaps) = (elections(timeouts, seed), gaps(timeouts, KILLS, seed));
         print(timeouts, &latencies, elections, &gaps);
@@ -66,7 +66,7 @@ pub(super) fn measure(seed: u64) -> Value {
             "latency_ms": latencies,
         })
     });
-    json!({ "round_trips_ms": ROUND_TRIPS, "cases": figures.collect::<Vec<_>>() })
+    json!({ "round_trips_ms": ROUND_TRIPS, "cases": results.collect::<Vec<_>>() })
 }
 
 fn print(timeouts: &Timeouts, latencies: &[Latency], elections: u64, gaps: &[f64]) {
@@ -84,8 +84,8 @@ fn print(timeouts: &Timeouts, latencies: &[Latency], elections: u64, gaps: &[f64
     table.set_header(["leader in", "client in", "write, ms", "sync and read, ms"]);
     for one in latencies {
         let cells = [one.leader, one.client].map(|region| region.to_string());
-        let figures = [one.write_ms, one.read_ms].map(|ms| format!("{ms:.0}"));
-        table.add_row([cells, figures].concat());
+        let results = [one.write_ms, one.read_ms].map(|ms| format!("{ms:.0}"));
+        table.add_row([cells, results].concat());
     }
     outln!("{table}");
     outln!(
@@ -270,8 +270,8 @@ impl Cluster {
 }
 
 /// The median of figures in ascending order.
-fn median(figures: &[f64]) -> f64 {
-    figures.get(figures.len() / 2).copied().unwrap_or(f64::NAN)
+fn median(results: &[f64]) -> f64 {
+    results.get(results.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
 #[cfg(test)]

@@ -29,9 +29,9 @@ pub(in crate::api::http) async fn show(
             return drop(sender.send(Err(Refusal::no_member(of))));
         }
         spawn_local(async move {
-            let figures = cluster_report::figures(&peers, of).await;
+            let metric_history = cluster_report::metric_history(&peers, of).await;
             // The HTTP client may have gone.
-            let _ = sender.send(figures.map_err(Refusal::unavailable));
+            let _ = sender.send(metric_history.map_err(Refusal::unavailable));
         });
     })
     .await;

@@ -11,13 +11,13 @@ use super::json::{ApiError, Reply};
 pub(crate) type Series = (u64, Vec<Option<f64>>);
 
 /// Picks one figure from all of a member.
-pub type Figure = fn(&Samples) -> Vec<Option<f64>>;
+pub type Metric = fn(&Samples) -> Vec<Option<f64>>;
 
 /// What each member has answered.
 #[derive(Default)]
-pub struct Figures(pub LiteMap<u64, Reply<Samples>>);
+pub struct Metrics(pub LiteMap<u64, Reply<Samples>>);
 
-impl Figures {
+impl Metrics {
     /// The members that have not sent their figures, each with the reason.
     pub fn missing(&self) -> impl Iterator<Item = (u64, &ApiError)> {
         self.0
@@ -25,10 +25,10 @@ impl Figures {
             .filter_map(|(id, one)| Some((*id, one.as_ref().err()?)))
     }
 
-    pub fn chart(&self, figure: Figure) -> Rc<Chart> {
+    pub fn chart(&self, metric: Metric) -> Rc<Chart> {
         let most = |of: fn(&Samples) -> u64| self.0.values().flatten().map(of).fold(0, u64::max);
         let series = self.0.iter();
-        let series = series.map(|(id, one)| (*id, one.as_ref().map(figure).unwrap_or_default()));
+        let series = series.map(|(id, one)| (*id, one.as_ref().map(metric).unwrap_or_default()));
         let (until_ms, every_s) = (most(|one| one.until_ms), most(|one| one.every_s));
         Rc::new(Chart::new(series.collect(), until_ms, every_s * 1_000))
     }

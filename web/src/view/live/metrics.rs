@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use otterkeeper_web_model::live::{Chart, Figure, Live};
+use otterkeeper_web_model::live::{Chart, Live, Metric};
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
@@ -11,7 +11,7 @@ use crate::browser::dom;
 use crate::view::widgets::term::term_class;
 
 /// What is plotted: the key of its name, and its values.
-const FIGURES: [(&str, Figure); 9] = [
+const METRICS: [(&str, Metric); 9] = [
     ("figure-writes", |all| all.writes.clone()),
     ("figure-reads", |all| all.reads.clone()),
     ("figure-write-ms", |all| all.write_ms.clone()),
@@ -34,14 +34,14 @@ fn floats(counts: &[Option<u64>]) -> Vec<Option<f64>> {
 
 pub(super) fn side(model: &Model, live: &Live) -> Html {
     let words = &model.words;
-    if live.figures.0.is_empty() {
+    if live.metrics.0.is_empty() {
         return html! { <p class="empty">{ words.get("live-begins") }</p> };
     }
-    let missing = live.figures.missing().map(|(id, why)| {
+    let missing = live.metrics.missing().map(|(id, why)| {
         let text = words.with("figure-missing", &args![node = id, why = why.text(words)]);
         html! { <p class="quote bad">{ text }</p> }
     });
-    let plots = FIGURES.map(|(key, figure)| html! { <Plot {key} id={key} title={words.get(key)} is_bytes={key == "figure-memory"} chart={live.figures.chart(figure)} /> });
+    let plots = METRICS.map(|(key, metric)| html! { <Plot {key} id={key} title={words.get(key)} is_bytes={key == "figure-memory"} chart={live.metrics.chart(metric)} /> });
     html! { <><p class="sub">{ words.get("live-hour") }</p><div>{ for missing }</div><div>{ for plots }</div></> }
 }
 
