@@ -34,7 +34,7 @@ fn stories() {
         let story = tell(&text, bug);
         if bug.is_some() {
             println!("{}", story.text);
-            let told = story.complaints.iter().map(Complaint::sentence);
+            let told = story.complaints.iter().map(Complaint::message);
             println!("{name}:\n  {}", told.collect::<Vec<_>>().join("\n  "));
             continue;
         }
@@ -155,7 +155,7 @@ pub(crate) enum By {
 
 impl Complaint {
     /// The failure as a sentence.
-    pub(crate) fn sentence(&self) -> String {
+    pub(crate) fn message(&self) -> String {
         match self.by {
             By::Invariant(_) => self.text.clone(),
             by => format!("{}: {}", by.name(), self.text),

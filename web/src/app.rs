@@ -2,9 +2,9 @@
 
 use gloo_timers::callback::Interval;
 use otterkeeper_web_model::i18n::Lang;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, NODES, SEED, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::browser::{
@@ -289,7 +289,7 @@ fn title(model: &Model) -> String {
 
 /// The selected message in words, for screen readers.
 fn chosen(model: &Model) -> String {
-    let label = |flight| sentence::flight(&model.words, flight);
+    let label = |flight| wording::flight(&model.words, flight);
     model.message().map_or_else(String::new, label)
 }
 

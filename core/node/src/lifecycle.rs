@@ -256,8 +256,8 @@ impl Lifecycle {
         }
     }
 
-    fn stop(&mut self, sentence: String) {
-        self.emit(Output::Stop(sentence));
+    fn stop(&mut self, message: String) {
+        self.emit(Output::Stop(message));
         self.has_stopped = true;
     }
 

@@ -606,9 +606,9 @@ impl Raft {
         self.compare_clocks(out);
         self.log.free_some();
         if (cfg!(debug_assertions) || cfg!(feature = "planted"))
-            && let Err(sentence) = self.check()
+            && let Err(message) = self.check()
         {
-            self.halt(Halt::Bug(sentence), out);
+            self.halt(Halt::Bug(message), out);
         }
     }
 

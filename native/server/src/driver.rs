@@ -170,8 +170,8 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                 polled = Instant::now();
             }
             let_ready_tasks_run().await;
-            if let Some(sentence) = disk.failure() {
-                return Err(sentence);
+            if let Some(message) = disk.failure() {
+                return Err(message);
             }
             self.gather();
             if let Some(ahead) = self.clock.follow() {

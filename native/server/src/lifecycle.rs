@@ -274,9 +274,9 @@ impl LifecycleDriver {
             } => network()?.greet(number, to, address),
             Output::Reach(members) => network()?.reach(&members),
             Output::Disconnect => network()?.disconnect(),
-            Output::Info(sentence) => tracing::info!("{sentence}"),
-            Output::Warn(sentence) => self.0.warnings.warn(&sentence),
-            Output::Stop(sentence) => self.stop(sentence),
+            Output::Info(message) => tracing::info!("{message}"),
+            Output::Warn(message) => self.0.warnings.warn(&message),
+            Output::Stop(message) => self.stop(message),
         }
         Ok(())
     }
@@ -340,8 +340,8 @@ impl LifecycleDriver {
         loop {
             // A server without peers need not have dialled.
             self.tell(Input::Tick);
-            if let Some(sentence) = self.0.refused.get() {
-                return Err(sentence.clone());
+            if let Some(message) = self.0.refused.get() {
+                return Err(message.clone());
             }
             if let Some(cluster) = &self.0.directory.identity().cluster {
                 return Ok(cluster.clone());
@@ -353,8 +353,8 @@ impl LifecycleDriver {
     /// Waits until the cluster refuses this member, and returns the reason.
     pub(crate) async fn refused(&self) -> String {
         loop {
-            if let Some(sentence) = self.0.refused.get() {
-                return sentence.clone();
+            if let Some(message) = self.0.refused.get() {
+                return message.clone();
             }
             self.0.news.notified().await;
         }
@@ -364,8 +364,8 @@ impl LifecycleDriver {
         self.0.refused.get().is_some()
     }
 
-    pub(crate) fn stop(&self, sentence: String) {
-        self.0.refused.get_or_init(|| sentence);
+    pub(crate) fn stop(&self, message: String) {
+        self.0.refused.get_or_init(|| message);
         self.0.news.notify_one();
     }
 

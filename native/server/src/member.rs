@@ -229,7 +229,7 @@ async fn serve(
     let (driver, node) = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        sentence = peers.lifecycle().refused() => bail!("{sentence}"),
+        message = peers.lifecycle().refused() => bail!("{message}"),
         started = boot => started?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
@@ -387,19 +387,19 @@ async fn drive(
     let refused = tokio::select! {
         biased;
         () = stopped => None,
-        sentence = peers.lifecycle().refused() => Some(sentence),
+        message = peers.lifecycle().refused() => Some(message),
         ended = &mut driving => {
             let panicked = "the driver panicked; this is a bug, please report it";
-            let Err(sentence) = ended.context(panicked)?;
-            bail!("{sentence}");
+            let Err(message) = ended.context(panicked)?;
+            bail!("{message}");
         }
     };
     patience.set(false);
     // Dropping the driver waits until the disk threads have written what is queued.
     driving.abort();
     let _ = driving.await;
-    if let Some(sentence) = refused {
-        bail!("{sentence}");
+    if let Some(message) = refused {
+        bail!("{message}");
     }
     tracing::info!("stopped");
     Ok(())

@@ -119,7 +119,7 @@ impl Unprotected {
     }
 
     /// What an operator should know of it.
-    pub(crate) const fn sentence(self) -> &'static str {
+    pub(crate) const fn message(self) -> &'static str {
         match self {
             Self::Administration => {
                 "anyone who can reach this server can remove members: set --admin-token or \

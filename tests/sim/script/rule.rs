@@ -197,7 +197,7 @@ fn every_trap_is_pinned_and_every_story_needs_its_rule() {
                 for bug in &claim.without {
                     match first_failure(text, *bug) {
                         Some(failure) => {
-                            println!("         {name} without {bug:?}: {}", failure.sentence());
+                            println!("         {name} without {bug:?}: {}", failure.message());
                         }
                         None => wrong.push(format!("{name} does not fail with {bug:?}")),
                     }

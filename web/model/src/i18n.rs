@@ -259,7 +259,7 @@ mod tests {
             .iter()
             .copied()
             .flat_map(|one| {
-                ["invariant", "promise"].map(|kind| crate::sentence::guarantee_key(kind, one))
+                ["invariant", "promise"].map(|kind| crate::wording::guarantee_key(kind, one))
             })
             .collect();
         for key in &of_guarantees {

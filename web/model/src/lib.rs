@@ -15,7 +15,7 @@ pub mod layout;
 pub mod live;
 pub mod message;
 pub mod screens;
-pub mod sentence;
 pub mod shared_run;
 pub mod state;
 pub mod view_state;
+pub mod wording;

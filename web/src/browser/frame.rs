@@ -10,9 +10,9 @@ use otterkeeper_sim::sim::{End, FlightId};
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Aspect;
 use otterkeeper_web_model::layout::geometry::{Point, along, at};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Parcel, Room, SMALL_TEXT, Ui, ended, is_up};
 use otterkeeper_web_model::view_state::Selection;
+use otterkeeper_web_model::wording;
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
 use web_sys::Element;
@@ -171,7 +171,7 @@ impl Painter {
                 .entry(id)
                 .or_insert_with(|| free.pop().unwrap_or_else(|| Slot::new(&layer)));
             if let Some(flight) = cluster.packet(id).filter(|_| slot.seen == 0) {
-                slot.name(id, &sentence::flight(&model.words, flight));
+                slot.name(id, &wording::flight(&model.words, flight));
             }
             slot.show(
                 parcel,

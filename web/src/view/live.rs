@@ -12,8 +12,8 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{EventDetail, SimEvent};
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::live::{Change, Live, Side, Waits};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::Model;
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::live;
@@ -126,7 +126,7 @@ fn describe(model: &Model, change: &Change) -> String {
             note,
         },
     );
-    sentence::sentence(&model.words, &event)
+    wording::describe_event(&model.words, &event)
 }
 
 /// A time of day, as the visitor's browser writes it.

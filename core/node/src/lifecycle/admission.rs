@@ -43,7 +43,7 @@ impl Lifecycle {
         }
         if let Some(connected) = connected {
             self.refuse_twin(peer, connected)
-                .inspect_err(|refusal| self.note_twin(peer, &refusal.sentence))?;
+                .inspect_err(|refusal| self.note_twin(peer, &refusal.message))?;
         }
         self.note_rival(peer, node);
         self.compare_levels(peer, node)
@@ -85,19 +85,19 @@ impl Lifecycle {
                 peer.to
             )));
         };
-        if let Err(sentence) = node.admits(from, peer.replica.number(), since) {
+        if let Err(message) = node.admits(from, peer.replica.number(), since) {
             let member = node.configuration().member(from);
             let had_data = member.is_some_and(|it| it.replica != ReplicaId::NOT_STARTED);
             if !had_data || peer.cluster.is_some() {
-                return Err(Refusal::temporary(sentence));
+                return Err(Refusal::temporary(message));
             }
-            let sentence = format!(
+            let message = format!(
                 "member {from} has an empty data directory, so it has forgotten its votes and \
                  entries: run `otterkeeper cluster replace {from}` (a server of version 0.1.1 or \
                  earlier must run with --join for that)"
             );
             return Err(Refusal {
-                sentence,
+                message,
                 r#final: true,
             });
         }
@@ -129,7 +129,7 @@ impl Lifecycle {
             "start one of them with a different --id"
         };
         Err(Refusal {
-            sentence: format!(
+            message: format!(
                 "{} and {} both claim to be member {}: {remedy}",
                 connected.process.place, other.place, peer.from
             ),

@@ -17,7 +17,7 @@ const PROVEN_AFTER: Span = Span::from_ms(8_000);
 /// A process that was refused because it claims to be another member.
 pub(super) struct Twin {
     process: Option<Process>,
-    sentence: String,
+    message: String,
     since: Time,
     met_at: Time,
 }
@@ -64,14 +64,14 @@ impl Lifecycle {
         }
     }
 
-    pub(super) fn note_twin(&mut self, peer: &Greeting, sentence: &str) {
+    pub(super) fn note_twin(&mut self, peer: &Greeting, message: &str) {
         let known = self
             .twins
             .get(&peer.from)
             .filter(|it| it.process == peer.process);
         let twin = Twin {
             process: peer.process.clone(),
-            sentence: sentence.into(),
+            message: message.into(),
             since: known.map_or(self.now, |it| it.since),
             met_at: self.now,
         };
@@ -90,7 +90,7 @@ impl Lifecycle {
             && twin.met_at > twin.since + PROVEN_AFTER
         {
             twin.met_at = self.now;
-            return Err(Refusal::temporary(&twin.sentence));
+            return Err(Refusal::temporary(&twin.message));
         }
         Ok(())
     }
@@ -107,7 +107,7 @@ impl Lifecycle {
 
     #[must_use]
     pub fn twin_alarm(&self) -> Option<String> {
-        Some(self.twins.values().next()?.sentence.clone())
+        Some(self.twins.values().next()?.message.clone())
     }
 }
 

@@ -278,7 +278,7 @@ mod tests {
     fn a_peer_below_the_clusters_level_is_refused() {
         let mut founder = founder_with(FEATURE_LEVEL);
         let outcome = founder.admit(NOW, &greeting(FEATURE_LEVEL - 1), None, None);
-        let sentence = outcome.expect_err("it is too old").sentence;
-        assert!(sentence.ends_with("upgrade member 2"), "{sentence}");
+        let message = outcome.expect_err("it is too old").message;
+        assert!(message.ends_with("upgrade member 2"), "{message}");
     }
 }

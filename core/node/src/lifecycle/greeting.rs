@@ -92,7 +92,7 @@ pub enum NoReply {
 /// Why a handshake is refused.
 #[derive(Debug)]
 pub struct Refusal {
-    pub sentence: String,
+    pub message: String,
     /// Releases up to 0.1.1 exit after a final refusal. Later ones keep trying.
     pub r#final: bool,
 }
@@ -110,9 +110,9 @@ impl NoReply {
 }
 
 impl Refusal {
-    pub fn temporary(sentence: impl Into<String>) -> Self {
+    pub fn temporary(message: impl Into<String>) -> Self {
         Self {
-            sentence: sentence.into(),
+            message: message.into(),
             r#final: false,
         }
     }

@@ -75,8 +75,8 @@ impl Lifecycle {
         let is_known = peer.is_some_and(|it| it.cluster.is_some() && it.awaited.is_empty());
         if is_known || 2 * joined.count() > awaited.len() {
             self.amend(Output::Remember, |own| own.awaited = None);
-            let sentence = "a majority of the peer list has joined: the cluster is established";
-            self.emit(Output::Info(sentence.into()));
+            let message = "a majority of the peer list has joined: the cluster is established";
+            self.emit(Output::Info(message.into()));
             self.emit(Output::Tell(NodeInput::Provisional(false)));
         }
     }

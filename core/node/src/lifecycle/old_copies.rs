@@ -123,20 +123,20 @@ impl Lifecycle {
         // A clone of the cluster has the same replicas, but its entries are not ours.
         let may_be_clone = self.is_at_unknown_address(peer, node);
         if may_be_clone && served != Served::Never {
-            let sentence = format!(
+            let message = format!(
                 "{} claims to be member {}, and knows of entries that this cluster lacks: stop it \
                  if it is a clone. If it is that member, this one is an old copy",
                 peer.address, peer.from
             );
-            self.note_twin(peer, &sentence);
-            return Err(Refusal::temporary(sentence));
+            self.note_twin(peer, &message);
+            return Err(Refusal::temporary(message));
         }
-        let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
+        let message = Halt::AcknowledgedLost { commit, last }.to_string();
         if may_be_clone {
             // It may also have moved or joined since the copy was made, so voting is not safe.
             self.stop(format!(
                 "{} claims to be member {}, but its address is unknown here. If it is a clone, \
-                 stop it and start this server again with its data. Otherwise, {sentence}",
+                 stop it and start this server again with its data. Otherwise, {message}",
                 peer.address, peer.from
             ));
         } else if self.settings.authenticates_peers && served != Served::WithOthers {
@@ -144,8 +144,8 @@ impl Lifecycle {
             self.emit(Output::Tell(NodeInput::OldCopy));
             self.announce();
         } else {
-            self.stop(sentence.clone());
+            self.stop(message.clone());
         }
-        Err(Refusal::temporary(sentence))
+        Err(Refusal::temporary(message))
     }
 }

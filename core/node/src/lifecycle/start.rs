@@ -69,7 +69,7 @@ impl Lifecycle {
             out: VecDeque::new(),
         };
         match this.check() {
-            Err(sentence) => this.stop(sentence),
+            Err(message) => this.stop(message),
             Ok(Plan::Resume) if is_new => this.enter(State::Empty),
             Ok(Plan::Resume) => this.resume(),
             Ok(Plan::Reset) => {

@@ -79,10 +79,10 @@ impl Phase {
         }
     }
 
-    fn until(self, sentence: impl Into<String>, remedy: impl Into<Option<Remedy>>) -> Status {
+    fn until(self, message: impl Into<String>, remedy: impl Into<Option<Remedy>>) -> Status {
         Status {
             phase: self,
-            waits_for: Some(sentence.into()),
+            waits_for: Some(message.into()),
             remedy: remedy.into(),
         }
     }
@@ -288,7 +288,7 @@ impl Lifecycle {
             listed.is_none_or(|it| it.replica != node.replica()) || is_to_vote && !node.is_voter()
         };
         if let Some(entry) = self.forgotten() {
-            let sentence = format!(
+            let message = format!(
                 "member {own} acknowledged entry {entry} but no longer has it, so its data \
                  directory is an old copy, and it does not vote. Stop it, move the directory \
                  aside, start it again, and run `otterkeeper cluster replace {own}`. If that \
@@ -296,7 +296,7 @@ impl Lifecycle {
                  use this data anyway, stop the servers that have that entry, and restart with \
                  --forget-old-copy {entry}"
             );
-            Phase::OldCopy.until(sentence, Remedy::MoveAside)
+            Phase::OldCopy.until(message, Remedy::MoveAside)
         } else if node.is_some_and(|it| self.is_removed(it)) {
             Phase::Removed.until(
                 "this server was removed from its cluster: stop it, or move its data directory aside \

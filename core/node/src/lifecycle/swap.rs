@@ -163,12 +163,12 @@ impl Lifecycle {
             return Ok(Some(import.clone()));
         }
         let (id, zxid) = (self.settings.id, import.position.zxid);
-        let sentence = format!(
+        let message = format!(
             "ZooKeeper has run on member {id} after its data was imported at zxid {zxid:#x}. \
              {AFTER_A_RERUN}"
         );
-        self.stop(sentence.clone());
-        Err(sentence)
+        self.stop(message.clone());
+        Err(message)
     }
 }
 

@@ -74,12 +74,9 @@ impl Raft {
                 "the byte count of messages waiting for the disk is wrong",
             ),
         ];
-        for (holds, sentence) in rules {
+        for (holds, message) in rules {
             if !holds {
-                return Err(format!(
-                    "invariant broken in term {}: {sentence}",
-                    mark.term
-                ));
+                return Err(format!("invariant broken in term {}: {message}", mark.term));
             }
         }
         self.check_role()?;
@@ -89,9 +86,9 @@ impl Raft {
 
     fn check_role(&self) -> Result<(), String> {
         let id = self.config.id;
-        let broken = |sentence| {
+        let broken = |message| {
             Err(format!(
-                "invariant broken in term {}: {sentence}",
+                "invariant broken in term {}: {message}",
                 self.vote.term
             ))
         };

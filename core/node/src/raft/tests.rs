@@ -209,8 +209,8 @@ impl Net {
             match effect {
                 Effect::Write { id, records } => self.disk(node).pending.push_back((id, records)),
                 Effect::Send { to, message } => self.wire.push_back((node, to.0, message)),
-                Effect::Halt(sentence) => {
-                    self.halted.insert(node, sentence);
+                Effect::Halt(explanation) => {
+                    self.halted.insert(node, explanation);
                 }
                 Effect::Offered { meta, .. } => offered = Some(meta),
                 Effect::Installed { .. } => self.installed.push(node),

@@ -58,7 +58,7 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
 pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
     let unprotected = security.unprotected.iter();
     let mut warnings: Vec<Warning> = unprotected
-        .map(|what| Warning::new(&format!("unprotected_{}", what.name()), what.sentence()))
+        .map(|what| Warning::new(&format!("unprotected_{}", what.name()), what.message()))
         .collect();
     let readable = security.readable_secrets.as_ref();
     warnings.extend(readable.map(|message| Warning::new("readable_secret", message)));

@@ -301,7 +301,7 @@ impl Client {
     fn pass_on(&mut self, decoded: Decoded) -> Result<(), End> {
         match decoded {
             Decoded::Request(id, request, length, seen) => self.request(id, request, length, seen),
-            Decoded::TooManyParts(id, sentence) => self.refuse_in_turn(id, sentence),
+            Decoded::TooManyParts(id, message) => self.refuse_in_turn(id, message),
             Decoded::Refused(error) => self.refuse(&error),
             Decoded::Malformed => return Err("a binary frame is not a valid request".into()),
         }
@@ -317,9 +317,9 @@ impl Client {
     }
 
     /// Refuses a request for its arguments, after the replies to earlier ones.
-    fn refuse_in_turn(&self, id: u64, sentence: String) {
-        self.out.borrow_mut().window.ask(sentence.len(), None);
-        self.node.ready_reply(self.id, id, sentence.into(), None);
+    fn refuse_in_turn(&self, id: u64, message: String) {
+        self.out.borrow_mut().window.ask(message.len(), None);
+        self.node.ready_reply(self.id, id, message.into(), None);
     }
 
     /// Judges the credentials that the node cannot. It refuses those that stay as they are.
@@ -368,8 +368,8 @@ impl Client {
             self.node.identify(self.id, identity);
         }
         let too_many_parts = || parts::complaint(parts::count(&request), self.request_bytes);
-        if let Some(sentence) = paths::complaint(&request).or_else(too_many_parts) {
-            self.refuse_in_turn(id, sentence);
+        if let Some(explanation) = paths::complaint(&request).or_else(too_many_parts) {
+            self.refuse_in_turn(id, explanation);
         } else if let Some(seen) = seen {
             self.out.borrow_mut().window.ask(length, None);
             let request = NodeRequest::Resume { request, seen };

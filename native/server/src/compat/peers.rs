@@ -55,8 +55,8 @@ impl Peers {
             Gate::open(),
             None,
         );
-        if let Some(sentence) = failure {
-            peers.lifecycle().stop(sentence);
+        if let Some(message) = failure {
+            peers.lifecycle().stop(message);
         }
         peers
     }

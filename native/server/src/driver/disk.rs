@@ -141,7 +141,7 @@ fn spawn(
     thread::Builder::new().name(name.into()).spawn(move || {
         match catch_unwind(AssertUnwindSafe(|| work(&signals))) {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => signals.fail(sentence(name, &error)),
+            Ok(Err(error)) => signals.fail(message(name, &error)),
             Err(_) => signals.fail(format!(
                 "the {name} thread panicked; this is a bug, please report it"
             )),
@@ -269,7 +269,7 @@ fn tolerate_during_repair(error: io::Error) -> io::Result<()> {
     Ok(())
 }
 
-fn sentence(what: &str, error: &io::Error) -> String {
+fn message(what: &str, error: &io::Error) -> String {
     let remedy = if is_full(error) {
         "free up space on that disk and restart the server"
     } else if lacks_descriptors(error) {
@@ -341,7 +341,7 @@ mod tests {
             (libc::EDQUOT, "free up space"),
             (libc::EIO, "check the disk"),
         ] {
-            let output = sentence("log", &io::Error::from_raw_os_error(code));
+            let output = message("log", &io::Error::from_raw_os_error(code));
             assert!(output.contains(remedy), "{output}");
         }
     }

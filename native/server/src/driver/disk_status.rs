@@ -37,9 +37,9 @@ impl DiskStatus {
     }
 
     /// Reports that the disk failed. The process must stop with this sentence.
-    pub fn fail(&self, sentence: String) {
+    pub fn fail(&self, message: String) {
         if let Ok(mut failure) = self.failure.lock() {
-            *failure = sentence;
+            *failure = message;
         }
         self.failed.store(true, Ordering::Release);
         self.bell.notify_one();

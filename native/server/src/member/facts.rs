@@ -133,8 +133,8 @@ impl Logged {
         }
         for clock in &now.wrong_clocks {
             let subject = format!("the clock of member {}", clock.member);
-            let sentence = format!("{subject} is {}", describe(clock));
-            self.warnings.warn_of(&subject, &sentence);
+            let message = format!("{subject} is {}", describe(clock));
+            self.warnings.warn_of(&subject, &message);
         }
         if let Some(warning) = api::memory::warning(machine.budget, view) {
             self.warnings.warn_of(&warning.kind, &warning.message);

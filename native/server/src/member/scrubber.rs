@@ -67,8 +67,8 @@ impl Scrubber {
     async fn has_directory(&self) -> bool {
         if let Some(is_in_place) = self.lifecycle.has_directory().await {
             let path = self.machine.data.display();
-            let sentence = || format!("the data directory {path} is gone");
-            Damage::Directory.set((!is_in_place).then(sentence));
+            let message = || format!("the data directory {path} is gone");
+            Damage::Directory.set((!is_in_place).then(message));
         }
         !Damage::Directory.is_open()
     }
@@ -81,8 +81,8 @@ impl Scrubber {
             let extent = self.log.extent().await?;
             damaged.retain(|it| extent.includes(it.generation));
             if !damaged.is_empty() {
-                let sentences = Vec::from_iter(damaged.iter().map(|it| &*it.sentence));
-                Damage::Log.found(&sentences.join(", and "));
+                let messages = Vec::from_iter(damaged.iter().map(|it| &*it.message));
+                Damage::Log.found(&messages.join(", and "));
             }
             for DamagedSegment { generation, .. } in damaged {
                 if extent.is_spare(generation) {
@@ -112,14 +112,14 @@ impl Scrubber {
         let in_force = || self.machine.node.with_view(|view| view.snapshot().cloned());
         let meta = in_force()?;
         let last = meta.last;
-        if let Some(sentence) = self
+        if let Some(message) = self
             .in_background(move |data| scrub::snapshot(data, &meta))
             .await?
         {
             // The disk deletes a replaced file just before the node learns of that.
             sleep(10 * POLL_EVERY).await;
             (in_force()?.last == last).then_some(())?;
-            Damage::Snapshot.found(&sentence);
+            Damage::Snapshot.found(&message);
             self.await_repair().await?;
         }
         Damage::Snapshot.repaired();

@@ -42,8 +42,8 @@ pub(super) async fn exchange_reports(peers: Peers, node: NodeHandle) {
             rejected: rejected.and_then(|(from, index)| (from == id).then_some(index.0)),
         });
         log_absences(&peers, &mut absent, &warnings);
-        if let Some(sentence) = node.with_view(|view| distance_warning(&peers, view)) {
-            warnings.warn_of("distance", &sentence);
+        if let Some(message) = node.with_view(|view| distance_warning(&peers, view)) {
+            warnings.warn_of("distance", &message);
         }
     }
 }
@@ -71,8 +71,8 @@ fn log_absences(peers: &Peers, absent: &mut BTreeMap<NodeId, Absence>, warnings:
         if absence.reports >= LOST_AFTER && !absence.is_logged {
             let subject = format!("{name} is unreachable");
             let address = peers.address_of(member);
-            let sentence = format!("{subject}: there is no connection to {address}");
-            absence.is_logged = warnings.warn_of(&subject, &sentence);
+            let message = format!("{subject}: there is no connection to {address}");
+            absence.is_logged = warnings.warn_of(&subject, &message);
         }
     }
 }

@@ -8,8 +8,8 @@ pub(crate) fn ready() {
 }
 
 /// Says in a sentence what the member does. `systemctl status` shows it.
-pub(crate) fn show(sentence: &str) {
-    tell(NotifyState::Status(sentence));
+pub(crate) fn show(message: &str) {
+    tell(NotifyState::Status(message));
 }
 
 pub(crate) fn stopping() {

@@ -91,13 +91,13 @@ impl Peers {
             send_handshake(&mut socket.writer, &Handshake::Meet(hello)).await;
             let hello = match self.receive_handshake(&mut socket).await {
                 Some(Handshake::Hello(hello)) => hello,
-                Some(Handshake::Refused { sentence, .. }) => {
-                    return Err(NoReply::Refused(sentence));
+                Some(Handshake::Refused { message, .. }) => {
+                    return Err(NoReply::Refused(message));
                 }
                 _ => return Err(NoReply::Silent("it closed the connection".into())),
             };
             let recognised = self.recognise(&hello, &channel, End::Answers);
-            recognised.map_err(|refusal| NoReply::Refused(refusal.sentence))?;
+            recognised.map_err(|refusal| NoReply::Refused(refusal.message))?;
             if hello.from != id {
                 return Err(NoReply::Refused(format!(
                     "member {} answers at {address}, not member {id}",
@@ -123,8 +123,8 @@ impl PeerProbe for Peers {
         Box::pin(async move {
             match Self::meet(&peers, id, &address).await {
                 Ok(member) => Some(member.replica.number()),
-                Err(sentence) => {
-                    tracing::warn!(member = %id, "the server cannot become a member: {sentence}");
+                Err(message) => {
+                    tracing::warn!(member = %id, "the server cannot become a member: {message}");
                     None
                 }
             }

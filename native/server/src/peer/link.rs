@@ -147,23 +147,19 @@ impl Peers {
     async fn refuse<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         from: NodeId,
-        Refusal { sentence, r#final }: Refusal,
+        Refusal { message, r#final }: Refusal,
         socket: &mut Socket<S>,
     ) {
-        self.warn_of_refusal(from, &sentence);
+        self.warn_of_refusal(from, &message);
         // A peer that misses this reply dials again.
-        let _ = send_handshake(
-            &mut socket.writer,
-            &Handshake::Refused { sentence, r#final },
-        )
-        .await;
+        let _ = send_handshake(&mut socket.writer, &Handshake::Refused { message, r#final }).await;
     }
 
-    fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
-        let sentence = format!("refused member {peer}: {sentence}");
+    fn warn_of_refusal(&self, peer: NodeId, message: &str) {
+        let message = format!("refused member {peer}: {message}");
         match self.lifecycle().is_joining() {
-            true => tracing::debug!("{sentence}"),
-            false => self.0.warnings.warn(&sentence),
+            true => tracing::debug!("{message}"),
+            false => self.0.warnings.warn(&message),
         }
     }
 
@@ -266,20 +262,20 @@ impl Peers {
                     Ok(()) => self.check(&hello).await,
                     refused => refused,
                 };
-                if let Err(Refusal { sentence, .. }) = verdict {
-                    self.warn_of_refusal(to, &sentence);
+                if let Err(Refusal { message, .. }) = verdict {
+                    self.warn_of_refusal(to, &message);
                     return None;
                 }
                 Some((hello, socket))
             }
             // A refusal proves nothing about its sender, so none stops this member.
-            Handshake::Refused { sentence, .. } => {
+            Handshake::Refused { message, .. } => {
                 match self.lifecycle().is_joining() {
-                    true => tracing::debug!(peer = %to, "refused by the peer: {sentence}"),
+                    true => tracing::debug!(peer = %to, "refused by the peer: {message}"),
                     false => self
                         .0
                         .warnings
-                        .warn(&format!("refused by member {to}: {sentence}")),
+                        .warn(&format!("refused by member {to}: {message}")),
                 }
                 None
             }

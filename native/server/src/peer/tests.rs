@@ -152,7 +152,7 @@ fn the_first_start_says_what_is_wrong() {
         assert!(!refusal.r#final);
         assert!(
             refusal
-                .sentence
+                .message
                 .contains("both claim to be member 2: start one")
         );
 
@@ -197,9 +197,9 @@ fn a_copy_of_a_running_member_is_refused() {
             .await;
         let refusal = one.check(&hello).await.unwrap_err();
         assert!(
-            refusal.sentence.contains("Stop the copy"),
+            refusal.message.contains("Stop the copy"),
             "{}",
-            refusal.sentence
+            refusal.message
         );
         assert!(
             !refusal.r#final,

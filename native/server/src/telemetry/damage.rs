@@ -23,14 +23,14 @@ pub(crate) enum Damage {
 
 struct Finding {
     count: u64,
-    sentence: String,
+    message: String,
     repaired_at: Option<Instant>,
 }
 
 static FINDINGS: [Mutex<Finding>; Damage::ALL.len()] = [const {
     Mutex::new(Finding {
         count: 0,
-        sentence: String::new(),
+        message: String::new(),
         repaired_at: None,
     })
 }; _];
@@ -82,13 +82,13 @@ impl Damage {
     }
 
     /// Raises the alarm, unless it is raised already.
-    pub(crate) fn found(self, sentence: &str) {
+    pub(crate) fn found(self, message: &str) {
         let mut finding = self.finding();
         if !finding.is_open() {
-            tracing::error!("{sentence}: {}", self.remedy());
+            tracing::error!("{message}: {}", self.remedy());
             *finding = Finding {
                 count: finding.count + 1,
-                sentence: sentence.into(),
+                message: message.into(),
                 repaired_at: None,
             };
         }
@@ -98,15 +98,15 @@ impl Damage {
     pub(crate) fn repaired(self) {
         let mut finding = self.finding();
         if finding.is_open() {
-            tracing::info!("repaired: {}", finding.sentence);
+            tracing::info!("repaired: {}", finding.message);
             finding.repaired_at = Some(Instant::now());
         }
     }
 
     /// Follows a condition that is checked again and again.
-    pub(crate) fn set(self, sentence: Option<String>) {
-        match sentence {
-            Some(sentence) => self.found(&sentence),
+    pub(crate) fn set(self, message: Option<String>) {
+        match message {
+            Some(message) => self.found(&message),
             None => self.repaired(),
         }
     }
@@ -126,14 +126,14 @@ impl Damage {
 
     pub(crate) fn warning(self) -> Option<String> {
         let finding = self.finding();
-        let sentence = &finding.sentence;
+        let message = &finding.message;
         if finding.is_open() {
-            return Some(format!("{sentence}: {}", self.remedy()));
+            return Some(format!("{message}: {}", self.remedy()));
         }
         let age = Duration::from_secs(finding.repaired_at?.elapsed().as_secs());
         (age < REMEMBER_FOR).then(|| {
             let age = humantime::format_duration(age);
-            format!("repaired {age} ago: {sentence}. If this recurs, check the hardware")
+            format!("repaired {age} ago: {message}. If this recurs, check the hardware")
         })
     }
 }

@@ -128,18 +128,18 @@ static TALLIES: Mutex<[Tally; Incident::ALL.len()]> = Mutex::new(
     }; Incident::ALL.len()],
 );
 
-/// Counts an incident, and logs what `sentence` says unless there was a line about its kind a moment ago.
-pub(crate) fn note(incident: Incident, sentence: impl FnOnce() -> String) {
+/// Counts an incident, and logs what `message` says unless there was a line about its kind a moment ago.
+pub(crate) fn note(incident: Incident, message: impl FnOnce() -> String) {
     let Some(unlogged) = count_one(incident, Instant::now()) else {
         return;
     };
-    let mut sentence = sentence();
+    let mut message = message();
     if 0 < unlogged {
-        sentence += &format!(" ({unlogged} similar messages suppressed)");
+        message += &format!(" ({unlogged} similar messages suppressed)");
     }
     match incident {
-        Incident::SessionExpired | Incident::Rebalanced => tracing::info!("{sentence}"),
-        _ => tracing::warn!("{sentence}"),
+        Incident::SessionExpired | Incident::Rebalanced => tracing::info!("{message}"),
+        _ => tracing::warn!("{message}"),
     }
 }
 

@@ -18,15 +18,15 @@ pub(crate) struct Warnings(RefCell<BTreeMap<String, Instant>>);
 
 impl Warnings {
     /// Logs a sentence, unless it was logged lately.
-    pub(crate) fn warn(&self, sentence: &str) {
-        self.warn_of(sentence, sentence);
+    pub(crate) fn warn(&self, message: &str) {
+        self.warn_of(message, message);
     }
 
     /// Logs a sentence, unless there was another one on the same subject lately. Returns whether it did.
-    pub(crate) fn warn_of(&self, subject: &str, sentence: &str) -> bool {
+    pub(crate) fn warn_of(&self, subject: &str, message: &str) -> bool {
         let is_due = self.is_due(subject, Instant::now());
         if is_due {
-            tracing::warn!("{sentence}");
+            tracing::warn!("{message}");
         }
         is_due
     }

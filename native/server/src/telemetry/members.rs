@@ -13,8 +13,8 @@ impl ChangeLog {
     pub(crate) fn note(&self, configuration: &Configuration) {
         if !configuration.is_joint() {
             let logged = self.0.replace(configuration.clone());
-            for sentence in differences(&logged, configuration) {
-                tracing::info!("{sentence}");
+            for message in differences(&logged, configuration) {
+                tracing::info!("{message}");
             }
         }
     }
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn each_change_of_a_member_has_a_sentence() {
+    fn each_change_of_a_member_has_a_message() {
         use MemberRole::{Learner, Voter};
         let before = [
             (1, 1, "a:1", Voter),

@@ -119,11 +119,11 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
         writeln!(io::stdout(), "{}", json!({ "members": members }))?;
     } else if 0 < reached {
         writeln!(io::stdout(), "{}", table(&answers))?;
-        for sentence in pending_changes(&answers) {
-            writeln!(io::stdout(), "{sentence}")?;
+        for message in pending_changes(&answers) {
+            writeln!(io::stdout(), "{message}")?;
         }
-        if let Some(sentence) = verdict(&answers) {
-            print_error(&sentence);
+        if let Some(message) = verdict(&answers) {
+            print_error(&message);
         }
     } else if let Some(refusals) = refusals(&answers) {
         print_error(&refusals);
@@ -239,22 +239,22 @@ pub(super) fn pending_changes(answers: &Answers) -> Vec<String> {
 
 /// What is wrong with the cluster, if anything.
 pub(crate) fn verdict(answers: &Answers) -> Option<String> {
-    if let Some(sentence) = survey::several_clusters(answers) {
-        return Some(sentence);
+    if let Some(message) = survey::several_clusters(answers) {
+        return Some(message);
     }
     let waiting = statuses(answers).find(|(_, status)| status.summary.state == State::Forming);
     if let Some((_, status)) = waiting
-        && let Some(sentence) = &status.waits_for
+        && let Some(message) = &status.waits_for
     {
-        return Some(format!("the cluster has not been formed: {sentence}"));
+        return Some(format!("the cluster has not been formed: {message}"));
     }
     // Old copies cannot be replaced without a leader, so its absence comes first.
     let has_leader = statuses(answers).any(|(_, status)| status.summary.leader.is_some());
     let mut members = statuses(answers).filter(|(_, status)| {
         status.summary.cluster.is_some() && (has_leader || !survey::is_in(status, "old-copy"))
     });
-    if let Some(sentence) = members.find_map(|(_, status)| status.waits_for.clone()) {
-        return Some(sentence);
+    if let Some(message) = members.find_map(|(_, status)| status.waits_for.clone()) {
+        return Some(message);
     }
     let refusals = refusals(answers);
     // A server that refuses may be the leader, and its reason may be why the others know none.
@@ -278,13 +278,13 @@ pub(crate) fn verdict(answers: &Answers) -> Option<String> {
 
 /// What an election needs, and which servers it lacks.
 fn why_no_leader(answers: &Answers) -> String {
-    let mut sentences = vec![
+    let mut messages = vec![
         "there is no leader: a majority of the members must be running and able to reach each other"
             .to_owned(),
     ];
     // After a forced removal, most members may be running and still be unable to elect one.
     if statuses(answers).any(|(_, status)| status.summary.change_pending) {
-        sentences.push(
+        messages.push(
             "A membership change is pending, which may need a majority of both the old and the \
              new voters"
                 .to_owned(),
@@ -292,13 +292,13 @@ fn why_no_leader(answers: &Answers) -> String {
     }
     let down = survey::down(answers);
     if !down.is_empty() {
-        sentences.push(format!("Unreachable: {}", down.join(", ")));
+        messages.push(format!("Unreachable: {}", down.join(", ")));
     }
-    sentences.extend(
+    messages.extend(
         statuses(answers)
             .find_map(|(server, it)| Some(format!("{server}: {}", it.waits_for.as_ref()?))),
     );
-    sentences.join(". ")
+    messages.join(". ")
 }
 
 #[cfg(test)]

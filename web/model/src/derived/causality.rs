@@ -5,9 +5,9 @@
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::sim::{End, EventDetail, FlightId, SimEvent};
 
-use crate::sentence::{self, Actor};
 use crate::state::{MessageTrace, Model};
 use crate::view_state::Selection;
+use crate::wording::{self, Actor};
 
 /// The causes and effects of one selection.
 pub struct Lens {
@@ -87,7 +87,7 @@ impl Lens {
         match &event.what {
             EventDetail::Lost { flight, .. } => self.flight == Some(*flight),
             EventDetail::Intervened(one) => one.members().any(|id| touches(End::Node(id))),
-            what => match sentence::actor(what) {
+            what => match wording::actor(what) {
                 Actor::Node(id) => touches(End::Node(id)),
                 Actor::Client(id) => touches(End::Client(id)),
                 Actor::Visitor | Actor::Check => true,

@@ -10,8 +10,8 @@ use crate::clusters::WORKLOAD;
 use crate::derived::causality::Lens;
 use crate::layout::geometry::at;
 use crate::message::kind::KINDS;
-use crate::sentence;
 use crate::state::{MessageTrace, Model, new_role};
+use crate::wording;
 
 /// The left end of the lanes, and the height of the scale below them.
 pub const LEFT: f64 = 40.0;
@@ -285,7 +285,7 @@ impl Diagram {
 pub fn name(end: End) -> String {
     match end {
         End::Node(id) => id.to_string(),
-        End::Client(client) if client < LOAD => sentence::client_name(client),
+        End::Client(client) if client < LOAD => wording::client_name(client),
         End::Client(_) => "w".to_owned(),
     }
 }

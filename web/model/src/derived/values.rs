@@ -4,8 +4,8 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::raft::note::Role;
 
-use crate::sentence;
 use crate::state::Model;
+use crate::wording;
 
 /// All values, as the keys of their names.
 pub const VALUES: [&str; 16] = [
@@ -55,7 +55,7 @@ pub fn value(model: &Model, id: NodeId, key: &str) -> Option<String> {
     };
     let number = match key {
         "value-role" if member.halted => return Some(words.get("role-halted")),
-        "value-role" => return Some(sentence::role(words, member.role)),
+        "value-role" => return Some(wording::role(words, member.role)),
         "message-term" => member.term.0,
         "fact-voted" => member.voted_for?.0,
         "value-last" => last,

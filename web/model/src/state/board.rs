@@ -16,7 +16,7 @@ use otterkeeper_sim::sim::{ClientId, SimAction};
 use super::origin::OPENING;
 use super::{Game, Model, Run};
 use crate::boards::{self, Board, Button};
-use crate::sentence::client_name;
+use crate::wording::client_name;
 
 /// How far a press in a scene may skip ahead: more than a session takes to expire.
 const PATIENCE: Span = Span::from_ms(8_000);

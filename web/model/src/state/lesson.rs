@@ -22,8 +22,8 @@ use super::{Attempt, Learn, Model, Run};
 use crate::clusters::{key_of, lessons, scene_name, screens_of};
 use crate::i18n::{Word, Words};
 use crate::screens::Screen;
-use crate::sentence::markup;
 use crate::view_state::Tab;
+use crate::wording::markup;
 
 pub struct LessonProgress {
     pub lesson: Rc<Lesson>,

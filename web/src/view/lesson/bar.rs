@@ -3,8 +3,8 @@
 use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::clusters::lessons;
 use otterkeeper_web_model::screens::{BREAK, QUESTION};
-use otterkeeper_web_model::sentence::markup::{self, Piece};
 use otterkeeper_web_model::state::{Action, Learn, LessonProgress, Model, Phase, Travel};
+use otterkeeper_web_model::wording::markup::{self, Piece};
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;

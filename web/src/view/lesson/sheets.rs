@@ -6,8 +6,8 @@ use otterkeeper_web_model::boards::challenges;
 use otterkeeper_web_model::clusters::{key_of, lessons};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::screens::{ANSWER, BREAK, QUESTION};
-use otterkeeper_web_model::sentence::markup;
 use otterkeeper_web_model::state::{Model, Sheet, transcript};
+use otterkeeper_web_model::wording::markup;
 use yew::prelude::*;
 
 use crate::browser::{address, dom};

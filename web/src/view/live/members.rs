@@ -8,9 +8,9 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::derived::values::value;
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::live::{Live, Member, Operation, Report, Settings};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Timeline, Ui};
 use otterkeeper_web_model::view_state::Selection;
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use super::credentials::credentials;
@@ -74,7 +74,7 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
 fn role(words: &Words, member: &Member, report: &Report) -> String {
     match member.standing {
         MemberRole::Learner => words.get("live-learner"),
-        _ => sentence::role(words, report.view.role),
+        _ => wording::role(words, report.view.role),
     }
 }
 

@@ -5,8 +5,8 @@ use otterkeeper_sim::request::Error;
 use otterkeeper_sim::sim::{ClientId, ClientView};
 use otterkeeper_web_model::command::{Body, Line, Mistake, USAGE, error_name};
 use otterkeeper_web_model::i18n::Words;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Client, GoneClient, Model};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::browser::dom;
@@ -79,9 +79,9 @@ fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
         false => state,
     };
     html! {
-        <div key={client.id.0} class={classes!("card", on.then_some("on"))} data-testid={format!("client-{}", sentence::client_hook(client.id))}>
+        <div key={client.id.0} class={classes!("card", on.then_some("on"))} data-testid={format!("client-{}", wording::client_hook(client.id))}>
             <button class="cardname" aria-pressed={on.to_string()} onclick={props.handle.on(Client::Select(client.id))}>
-                <b class="who you">{ sentence::client_name(client.id) }</b><span>{ state }</span><span class="grow"></span>
+                <b class="who you">{ wording::client_name(client.id) }</b><span>{ state }</span><span class="grow"></span>
                 { if client.session.0 == 0 || client.read_only { html! {} } else { html! { <span class="num">{ words.with("clients-session", &args![session = client.session.0]) }</span> } } }
             </button>
             { if client.session.0 == 0 { html! {} } else { html! {
@@ -109,7 +109,7 @@ fn recipes(model: &Model, client: ClientId) -> Html {
         };
         let name = words.get(recipe_name(recipe.kind));
         let token = token.map(|token| html! { <b class="num token">{ format!("#{token}") }</b> });
-        let group = recipe.group.iter().map(|member| sentence::stored_name(&String::from_utf8_lossy(&member.data)));
+        let group = recipe.group.iter().map(|member| wording::stored_name(&String::from_utf8_lossy(&member.data)));
         let group: Vec<String> = group.collect();
         let state_text = match recipe.kind {
             RecipeKind::Roll | RecipeKind::Directory => {
@@ -157,7 +157,7 @@ const fn recipe_name(kind: RecipeKind) -> &'static str {
 fn gone(words: &Words, client: &GoneClient) -> Html {
     let left = client.left.0 / 1_000_000;
     let text = words.with("stage-client-gone", &args![client = client.id, left]);
-    html! { <div key={format!("gone-{}", client.id.0)} class="card ended" data-testid={format!("gone-{}", sentence::client_hook(client.id))}>{ text }</div> }
+    html! { <div key={format!("gone-{}", client.id.0)} class="card ended" data-testid={format!("gone-{}", wording::client_hook(client.id))}>{ text }</div> }
 }
 
 /// The stores outside of the cluster that locks protect.
@@ -165,7 +165,7 @@ fn stores(model: &Model) -> Html {
     let words = &model.words;
     let stores = model.cluster().stores().map(|(path, store)| {
         let (who, value) = match &store.value {
-            Some((client, value)) => (sentence::client_name(*client), value.clone()),
+            Some((client, value)) => (wording::client_name(*client), value.clone()),
             None => (String::new(), String::new()),
         };
         let arguments = args![value, client = who];
@@ -191,7 +191,7 @@ fn console(props: &PanelProps, model: &Model) -> Html {
             let node = client
                 .node
                 .map_or_else(|| "-".to_owned(), |node| node.to_string());
-            format!("{}@{node}>", sentence::client_name(client.id))
+            format!("{}@{node}>", wording::client_name(client.id))
         }
         None => format!("@{}>", model.console.at),
     };
@@ -223,7 +223,7 @@ fn console(props: &PanelProps, model: &Model) -> Html {
 }
 
 fn describe(words: &Words, line: &Line) -> Html {
-    let who = line.client.map(sentence::client_name).unwrap_or_default();
+    let who = line.client.map(wording::client_name).unwrap_or_default();
     match &line.body {
         Body::Typed(text) => html! { <span class="in">{ format!("{who}> {text}") }</span> },
         Body::Text(text) => html! { <span>{ text }</span> },
@@ -267,7 +267,7 @@ fn describe(words: &Words, line: &Line) -> Html {
             let client = line.client.unwrap_or(ClientId(0));
             let often =
                 (1 < line.times).then(|| html! { <b>{ format!(" \u{d7}{}", line.times) }</b> });
-            html! { <span class="note">{ sentence::client_sentence(words, client, event) }{ for often }</span> }
+            html! { <span class="note">{ wording::describe_client_event(words, client, event) }{ for often }</span> }
         }
     }
 }

@@ -15,8 +15,8 @@ use otterkeeper_sim::sim::judge::{Behind, Judgement};
 use otterkeeper_sim::sim::{Call, CallEnd, ClientEvent, ClientId};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Words, seconds};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Panel, Travel, client_event, new_role, raft_note};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::browser::dom;
@@ -238,7 +238,7 @@ fn list(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
         html! {
             <li key={format!("{}-{}", bar.client.0, bar.call.tag)} data-state={state} data-testid="call">
                 <button data-at={moment(model, bar).0.to_string()}>
-                    <b class="who you" aria-hidden="true">{ sentence::client_name(bar.client) }</b>
+                    <b class="who you" aria-hidden="true">{ wording::client_name(bar.client) }</b>
                     <span><code>{ command::typed(&bar.call.request) }</code>
                         <span class="answer">{ icon(mark) }{ answer }</span>
                         { for place }{ for behind }{ for misfit }{ for fate(model, bar) }
@@ -283,7 +283,7 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
             && node == bar.call.node
         {
             if led && role == Role::Follower && bar.call.invoked <= event.time {
-                found.push(sentence::sentence(words, event));
+                found.push(wording::describe_event(words, event));
             }
             led = role == Role::Leader;
         } else if let Some((client, ClientEvent::Disconnected { reason })) =
@@ -291,7 +291,7 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
             && client == bar.client
             && bar.end == Some(event.time)
         {
-            let why = sentence::close_reason(words, *reason);
+            let why = wording::close_reason(words, *reason);
             found.push(words.with("history-closed", &args![why]));
         }
     }

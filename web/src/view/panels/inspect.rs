@@ -10,9 +10,9 @@ use otterkeeper_sim::sim::{DiskView, End, Packet, PacketBody};
 use otterkeeper_sim::wire::message::PeerMessage;
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Word, Words, seconds};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Intervene, Model, Travel, is_up};
 use otterkeeper_web_model::view_state::Selection;
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
@@ -85,7 +85,7 @@ fn node(props: &PanelProps, model: &Model, id: NodeId) -> Html {
 
 /// The role of a node, and of a follower its leader.
 fn role_text(words: &Words, member: &MemberView) -> String {
-    let role = sentence::role(words, member.role);
+    let role = wording::role(words, member.role);
     match (member.role, member.leader) {
         _ if member.halted => words.get("role-halted"),
         (Role::Follower, Some(leader)) => {
@@ -179,7 +179,7 @@ fn withheld(model: &Model, id: NodeId) -> Html {
     }
     let lines = held.iter().take(6).enumerate().map(|(key, held)| {
         let to = words.with("withheld-to", &args![node = held.to]);
-        html! { <p {key} class="quote"><b>{ to }</b>{ ": " }{ sentence::says(words, &held.message) }</p> }
+        html! { <p {key} class="quote"><b>{ to }</b>{ ": " }{ wording::says(words, &held.message) }</p> }
     });
     html! { <><h3>{ words.get("withheld") }</h3><div>{ for lines }</div></> }
 }
@@ -250,8 +250,8 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
         _ => "message-arrived",
     };
     let mut list = vec![
-        ("message-from", sentence::end(words, flight.from)),
-        ("message-to", sentence::end(words, flight.to)),
+        ("message-from", wording::end(words, flight.from)),
+        ("message-to", wording::end(words, flight.to)),
         ("message-sent", at(flight.sent)),
         (ends, at(ended)),
     ];
@@ -260,7 +260,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     match &flight.cargo {
         PacketBody::Peer(message) => {
             if let PeerMessage::Raft(raft) = &**message {
-                quote = sentence::says(words, raft);
+                quote = wording::says(words, raft);
                 list.push(("message-term", raft.term().to_string()));
                 if let otterkeeper_sim::raft::message::Message::Append {
                     entries: carried, ..
@@ -284,7 +284,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
         PacketBody::Watch { event, .. } => {
             quote = format!("{} {}", command::event_name(event.kind), event.path)
         }
-        PacketBody::End { reason, .. } => quote = sentence::close_reason(words, *reason),
+        PacketBody::End { reason, .. } => quote = wording::close_reason(words, *reason),
         _ => {}
     }
     let deal = |id: &'static str, key: &'static str, name: &'static str, action: Intervene| {
@@ -297,7 +297,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     let middle = Span(model.run.since_start(flight.sent).0 + took / 2);
     html! {
         <>
-            <div class="title">{ sentence::kind(words, &flight.cargo) }</div>
+            <div class="title">{ wording::kind(words, &flight.cargo) }</div>
             { if quote.is_empty() { html! {} } else { html! { <p class="quote">{ quote }</p> } } }
             { facts(words, list) }
             <div class="carried">{ for boxes }</div>
@@ -327,7 +327,7 @@ fn link(props: &PanelProps, model: &Model, from: NodeId, to: NodeId) -> Html {
         };
         let (min, max) = (link.profile.delay_min, link.profile.delay_max);
         let delay = args![min = min.as_ms(), max = max.as_ms()];
-        let percent = |per_mille| format!("{} %", sentence::percent(per_mille));
+        let percent = |per_mille| format!("{} %", wording::percent(per_mille));
         list = vec![
             ("peer-state", words.get(state)),
             ("delay", words.with("delay-value", &delay)),

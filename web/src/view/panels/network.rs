@@ -2,8 +2,8 @@
 //! keyboard.
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Intervene, delays, is_up};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
@@ -47,7 +47,7 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
             <div class="sliders">
                 <label for="loss">{ words.get("loss") }</label>
                 <Field name="loss" kind="range" range={["0", "500", "10"]} value={loss.to_string()} enter={slid(&props.handle, Intervene::Loss)} />
-                <output>{ format!("{} %", sentence::percent(loss)) }</output>
+                <output>{ format!("{} %", wording::percent(loss)) }</output>
                 <label for="delay">{ words.get("delay") }</label>
                 <Field name="delay" kind="range" range={["3", "300", "3"]} value={delay.to_string()} enter={slid(&props.handle, Intervene::Delay)} />
                 <output>{ words.with("delay-value", &args![min = min.as_ms(), max = max.as_ms()]) }</output>

@@ -5,8 +5,8 @@ pub(crate) mod compare;
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::i18n::seconds;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Branch, Model, Timeline, Travel, Until};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::browser::{dom, local_storage};
@@ -153,7 +153,7 @@ fn interventions(props: &PanelProps, model: &Model) -> Html {
     let rows = all.iter().enumerate().rev().take(SHOWN).map(|(place, one)| {
         html! {
             <li key={place} class={classes!((place >= done).then_some("ahead"))}>
-                <button onclick={props.handle.on(Travel::ToEvent(one.event))}><time>{ seconds(model.run.since_start(one.time).0) }</time><span>{ sentence::intervention_text(words, &one.intervention) }</span></button>
+                <button onclick={props.handle.on(Travel::ToEvent(one.event))}><time>{ seconds(model.run.since_start(one.time).0) }</time><span>{ wording::intervention_text(words, &one.intervention) }</span></button>
             </li>
         }
     });

@@ -7,9 +7,9 @@ use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, Property, SimActi
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::causality::Lens;
 use otterkeeper_web_model::i18n::{Lang, Word, seconds};
-use otterkeeper_web_model::sentence::{self, Actor};
 use otterkeeper_web_model::state::{Model, Travel, Ui, client_event, raft_note, weight};
 use otterkeeper_web_model::view_state::Selection;
+use otterkeeper_web_model::wording::{self, Actor};
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
@@ -106,9 +106,9 @@ fn Line(line: &LineProps) -> Html {
         event.what,
         EventDetail::Violated(_) | EventDetail::Halted { .. }
     );
-    let (sign, visitor) = match sentence::actor(&event.what) {
+    let (sign, visitor) = match wording::actor(&event.what) {
         Actor::Node(id) => (id.to_string(), false),
-        Actor::Client(id) => (sentence::client_name(id), true),
+        Actor::Client(id) => (wording::client_name(id), true),
         Actor::Visitor => (words.get("you"), true),
         Actor::Check => ("!".to_owned(), false),
     };
@@ -123,9 +123,9 @@ fn Line(line: &LineProps) -> Html {
         bad.then_some("bad")
     );
     let text = match (line.times, many(event)) {
-        (1, _) => sentence::sentence(words, event),
+        (1, _) => wording::describe_event(words, event),
         (times, Some(key)) => words.with(key, &args![n = Word::Count(times)]),
-        (times, None) => format!("{} \u{d7}{times}", sentence::sentence(words, event)),
+        (times, None) => format!("{} \u{d7}{times}", wording::describe_event(words, event)),
     };
     let (handle, number) = (line.handle.clone(), event.number);
     let lost = match event.what {
@@ -188,7 +188,7 @@ pub(crate) fn spoken(model: &Model) -> Option<(u64, String)> {
         .iter()
         .rev()
         .find(|event| weight(&event.what) > 1)?;
-    Some((event.number, sentence::sentence(&model.words, event)))
+    Some((event.number, wording::describe_event(&model.words, event)))
 }
 
 /// A reply that no order explains, with the command of its call.
@@ -196,7 +196,7 @@ pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
     let (cluster, words) = (model.cluster(), &model.words);
     let call = cluster.calls(why.client).find(|call| call.tag == why.tag);
     let asked = call.map(|call| command::typed(&call.request));
-    sentence::misfit(words, why, &asked.unwrap_or_default())
+    wording::misfit(words, why, &asked.unwrap_or_default())
 }
 
 /// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it holds.
@@ -206,7 +206,7 @@ pub(crate) fn broken(model: &Model, guarantee: Property) -> Option<(Travel, Stri
         .iter()
         .find(|violation| violation.property == guarantee);
     if let Some(found) = found {
-        let finding = sentence::finding(&model.words, &found.seen);
+        let finding = wording::finding(&model.words, &found.seen);
         return Some((Travel::ToEvent(found.event), finding));
     }
     // This invariant is judged from all calls together, not after each event.

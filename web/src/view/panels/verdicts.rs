@@ -4,8 +4,8 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::sim::Property;
 use otterkeeper_web_model::i18n::{Lang, Words};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Action, Travel, Ui, together};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
@@ -74,14 +74,14 @@ fn Strip(promises: &Promises) -> Html {
             None if invariant.needs_swarm() => ("untested", "verdict-untested", html! {}),
             None => ("ok", "verdict-holds", icon(icon::TICK)),
         };
-        let promise = sentence::promise(words, invariant);
+        let promise = wording::promise(words, invariant);
         let (title, go) = match broken {
             Some((way, text)) => (format!("{promise} {text}"), way.clone().into()),
             None => (promise, Action::from(Ui::Explain(invariant))),
         };
         html! {
             <button key={invariant.name()} class="verdict" data-testid={format!("invariant-{}", invariant.name())} data-state={state} {title} onclick={promises.handle.on(go)}>
-                { mark }{ sentence::guarantee(words, invariant) }<span class="sr">{ words.get(spoken) }</span>
+                { mark }{ wording::guarantee(words, invariant) }<span class="sr">{ words.get(spoken) }</span>
             </button>
         }
     });

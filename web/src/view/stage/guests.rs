@@ -3,9 +3,9 @@
 use otterkeeper_web_model::i18n::{Word, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at, curve};
 use otterkeeper_web_model::layout::{Aspect, Layout};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{CallReport, Client, Guest, Model, Outcome, Ui};
 use otterkeeper_web_model::view_state::Tab;
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use super::text::{clipped, plate, text};
@@ -22,7 +22,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
         html! { <path key={guest.id.0} {class} d={curve(layout.thread(*spot, *has_card, guest.home))} /> }
     });
     let marks = seating.seated.iter().map(|(guest, spot, has_card)| {
-        let name = sentence::client_name(guest.id);
+        let name = wording::client_name(guest.id);
         let mut label = words.with("stage-client", &args![client = name.clone()]);
         let call = has_card.then(|| model.call_report(*guest)).flatten();
         if let Some(CallReport { call, verdict, .. }) = &call {
@@ -79,7 +79,7 @@ pub(super) fn test_id(guest: Guest) -> String {
     if guest.is_gone {
         "gone-client".into()
     } else {
-        format!("guest-{}", sentence::client_hook(guest.id))
+        format!("guest-{}", wording::client_hook(guest.id))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::i18n::Word;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Learn, Model, Notice, Recorded, Timeline, Ui};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::browser::{dom, share};
@@ -128,7 +128,7 @@ pub(crate) fn notice(handle: &ModelHandle, model: &Model) -> Html {
         Notice::Filed => words.get("notice-filed"),
         Notice::Link(link) => link.clone(),
         Notice::NotReached => words.get("notice-not-reached"),
-        Notice::Promise(promise) => sentence::promise(words, *promise),
+        Notice::Promise(promise) => wording::promise(words, *promise),
         Notice::Working(part) => words.with("notice-working", &args![percent = u64::from(*part)]),
     };
     let bad = matches!(

@@ -8,9 +8,9 @@ use otterkeeper_web_model::derived::values::{VALUES, value};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::message::shape::{self, Shape};
-use otterkeeper_web_model::sentence::role_name;
 use otterkeeper_web_model::state::{Intervene, Model, Tally, Ui};
 use otterkeeper_web_model::view_state::Selection;
+use otterkeeper_web_model::wording::role_name;
 use yew::prelude::*;
 
 use super::opens_menu;

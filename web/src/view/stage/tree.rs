@@ -8,7 +8,7 @@ use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::layout::geometry::at;
 use otterkeeper_web_model::layout::tree::{Box, TreeLayout};
 use otterkeeper_web_model::state::{Model, Ui};
-use otterkeeper_web_model::{command, sentence};
+use otterkeeper_web_model::{command, wording};
 use yew::prelude::*;
 
 use super::otter::{form, head, hue};
@@ -86,8 +86,7 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
             model.scene().is_none() || data.len() < 32 || !data.iter().all(u8::is_ascii_hexdigit)
         })
         .filter(|data| !data.is_empty());
-    let data =
-        data.map(|data| sentence::stored_name(&command::show(data.get(..64).or(Some(data)))));
+    let data = data.map(|data| wording::stored_name(&command::show(data.get(..64).or(Some(data)))));
     let kind = if is_deleted { "deleted" } else { "box" };
     let name = if one.path.is_empty() {
         one.name.clone()
@@ -98,7 +97,7 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
     let data = data
         .filter(|data| *data != name)
         .or_else(|| is_deleted.then(|| model.words.get("tree-deleted")))
-        .or_else(|| owner.map(sentence::client_name));
+        .or_else(|| owner.map(wording::client_name));
     let name = text(
         "name",
         at(0.0, if data.is_some() { -3.0 } else { 5.0 }),

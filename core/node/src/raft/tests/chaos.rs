@@ -159,8 +159,8 @@ impl Chaos {
 
     /// Election safety, leader completeness, state machine safety.
     fn check(&mut self) -> Result<(), String> {
-        if let Some((node, sentence)) = self.net.halted.iter().next() {
-            return Err(alloc::format!("node {node} halted: {sentence}"));
+        if let Some((node, message)) = self.net.halted.iter().next() {
+            return Err(alloc::format!("node {node} halted: {message}"));
         }
         for (node, raft) in &self.net.rafts {
             let checked = self.checked.entry(*node).or_default();
@@ -269,7 +269,7 @@ fn safety_holds_in_random_runs() {
                 terms += chaos.leaders.len();
                 installed += chaos.net.installed.len();
             }
-            Err(sentence) => panic!("seed {seed} with {nodes} nodes: {sentence}"),
+            Err(message) => panic!("seed {seed} with {nodes} nodes: {message}"),
         }
     }
     assert!(

@@ -121,7 +121,7 @@ fn a_transfer_can_be_cancelled() {
 }
 
 #[test]
-fn invalid_transfers_are_refused_with_a_sentence() {
+fn invalid_transfers_are_refused_with_a_reason() {
     let mut net = Net::new(3);
     assert_eq!(net.transfer(1, None), Err("there is no leader".into()));
     net.elect(1);

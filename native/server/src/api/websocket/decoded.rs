@@ -35,9 +35,9 @@ impl Decoded {
                 let substitute = substitute(bytes, request_bytes);
                 if substitute.is_none()
                     && let Some((id, count)) = count_parts(bytes)
-                    && let Some(sentence) = parts::complaint(count, request_bytes)
+                    && let Some(explanation) = parts::complaint(count, request_bytes)
                 {
-                    return Self::TooManyParts(id, sentence);
+                    return Self::TooManyParts(id, explanation);
                 }
                 match substitute.map_or_else(|| decode_client(bytes), Ok) {
                     Ok(ClientFrame { id, mut request }) if id != PONG => {

@@ -214,10 +214,10 @@ impl ClientSink for Sink {
     }
 
     /// The only such replies are refusals of invalid arguments, and their bytes are the reason.
-    fn ready_reply(&mut self, tag: u64, sentence: Bytes) {
+    fn ready_reply(&mut self, tag: u64, explanation: Bytes) {
         let mut out = self.out.borrow_mut();
         let (zxid, result) = (out.zxid, Err(Error::BadArguments));
-        let message = String::from_utf8_lossy(&sentence);
+        let message = String::from_utf8_lossy(&explanation);
         let length = out.push_frame(
             || json::encode_error(tag, Error::BadArguments, &message),
             || ServerFrame::Reply {

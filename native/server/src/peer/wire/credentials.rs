@@ -107,7 +107,7 @@ impl Peers {
     ) -> Result<(), Refusal> {
         let gate = &self.0.gate;
         let security = gate.security();
-        let refuse = |sentence: &str| Err(Refusal::temporary(sentence));
+        let refuse = |message: &str| Err(Refusal::temporary(message));
         if hello.version != VERSION {
             let (from, theirs, own) = (hello.from, hello.version, self.own_id());
             return refuse(&format!(

@@ -31,7 +31,8 @@ pub(in crate::peer) enum Handshake<H = Hello> {
     Meet(H),
     /// The connection is refused. Versions up to 0.1.1 exit if the refusal is final; later ones wait.
     Refused {
-        sentence: String,
+        #[serde(rename = "sentence")]
+        message: String,
         r#final: bool,
     },
 }
@@ -114,7 +115,7 @@ impl Handshake {
         Ok(match (head, serde_json::from_str(text)?) {
             (Handshake::Hello(head), Handshake::Hello(rest)) => Self::Hello(head.with(rest)),
             (Handshake::Meet(head), Handshake::Meet(rest)) => Self::Meet(head.with(rest)),
-            (Handshake::Refused { sentence, r#final }, _) => Self::Refused { sentence, r#final },
+            (Handshake::Refused { message, r#final }, _) => Self::Refused { message, r#final },
             _ => unreachable!("both passes read the same tag"),
         })
     }

@@ -24,7 +24,7 @@ pub struct Extent {
 #[derive(Debug)]
 pub struct DamagedSegment {
     pub generation: u64,
-    pub sentence: String,
+    pub message: String,
 }
 
 impl Extent {
@@ -73,7 +73,7 @@ impl Extent {
                 Err(error) => {
                     found.push(DamagedSegment {
                         generation,
-                        sentence: format!("log/{name} cannot be read ({error})"),
+                        message: format!("log/{name} cannot be read ({error})"),
                     });
                     if !self.is_spare(generation) {
                         break;

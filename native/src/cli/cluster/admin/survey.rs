@@ -138,10 +138,10 @@ pub(crate) fn refusals(answers: &Answers) -> Option<String> {
             servers.entry(why).or_default().push(server);
         }
     }
-    let sentences = servers
+    let messages = servers
         .iter()
         .map(|(why, servers)| format!("cannot get the status of {}: {why}", servers.join(", ")));
-    (!servers.is_empty()).then(|| Vec::from_iter(sentences).join("; "))
+    (!servers.is_empty()).then(|| Vec::from_iter(messages).join("; "))
 }
 
 /// The addresses at which nothing answers.

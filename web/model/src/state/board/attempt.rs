@@ -7,9 +7,9 @@ use otterkeeper_sim::sim::SimAction;
 
 use super::goal::Goal;
 use crate::boards::{self, Board};
-use crate::sentence::sentence;
 use crate::state::lesson::conditions;
 use crate::state::{Action, Intervene, Model, Travel};
+use crate::wording::describe_event;
 
 /// Stands for the moves in the address of a challenge's solution.
 pub const SOLUTION: &str = "solution";
@@ -180,7 +180,7 @@ impl Model {
             refusal.count(event);
             has_lost && refusal.is_done(self.sim())
         })?;
-        Some(sentence(&self.words, event))
+        Some(describe_event(&self.words, event))
     }
 
     /// Handles an action on the run during a challenge, which allows nothing but its own moves.

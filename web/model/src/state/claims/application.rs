@@ -11,8 +11,8 @@ use otterkeeper_sim::sim::{ClientId, Sim, SimAction, SimEvent};
 
 use self::happening::Happening;
 use super::narration::Narration;
-use crate::sentence::client_name;
 use crate::state::Model;
+use crate::wording::client_name;
 
 /// For how long the events after a move count as its consequences.
 const AFTERMATH: Span = Span::from_ms(12_000);

@@ -10,8 +10,8 @@ use otterkeeper_sim::sim::{ClientEvent, ClientId, SimAction, Store};
 
 use crate::clusters::WORKLOAD;
 use crate::layout::tree::{TreeLayout, short};
-use crate::sentence::{client_name, stored_name};
 use crate::state::{Guest, Model, Outcome, client_event};
+use crate::wording::{client_name, stored_name};
 
 /// How many clients and storages have room.
 const CLIENTS: usize = 6;
@@ -383,8 +383,8 @@ pub(super) fn queue_of_new_entry(event: &WatchEvent) -> Option<&str> {
 mod tests {
     use crate::i18n::Lang;
     use crate::layout::Aspect;
-    use crate::sentence::stored_name;
     use crate::state::{Game, Model, Travel};
+    use crate::wording::stored_name;
 
     /// Looks at a scene ten times per second while it runs, and presses a button now and then.
     fn watch(scene: &str, button: &str, mut look: impl FnMut(&mut Model)) {
@@ -455,7 +455,7 @@ mod tests {
                 .filter(|one| one.path.starts_with("/queue/taken/"))
             {
                 let data = model.newest_tree().unwrap().get(&one.path).unwrap().data();
-                let owner = crate::sentence::client_name(model.owner_of(&one.path).unwrap());
+                let owner = crate::wording::client_name(model.owner_of(&one.path).unwrap());
                 assert_eq!(stored_name(&String::from_utf8_lossy(data.unwrap())), owner);
                 claims += 1;
             }

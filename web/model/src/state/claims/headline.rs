@@ -4,8 +4,8 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
 
 use super::narration::Narration;
-use crate::sentence;
 use crate::state::{Model, together};
+use crate::wording;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Move {
@@ -54,7 +54,7 @@ impl Model {
             Some(Role::PreCandidate) if self.is_simulated() && !self.shows_pre_vote() => {
                 "role-follower"
             }
-            Some(role) => sentence::role_name(role),
+            Some(role) => wording::role_name(role),
         }
     }
 
@@ -86,8 +86,8 @@ impl Model {
     pub(crate) fn narration(&self) -> Narration {
         let words = &self.words;
         if let Some(guarantee) = self.broken_guarantee() {
-            let name = sentence::guarantee(words, guarantee);
-            let names = args![name, promise = sentence::promise(words, guarantee)];
+            let name = wording::guarantee(words, guarantee);
+            let names = args![name, promise = wording::promise(words, guarantee)];
             let [text, detail] =
                 ["news-broken", "news-broken-what"].map(|key| words.with(key, &names));
             return Narration::new(text, detail);

@@ -16,10 +16,10 @@ use otterkeeper_sim::sim::SimAction;
 
 use super::election::StepDown;
 use crate::i18n::Word;
-use crate::sentence::intervention_text;
 use crate::state::observed::last_move::{LastMove, MoveKind};
 use crate::state::observed::majority::reached_by;
 use crate::state::{Deed, Model, new_role, together};
+use crate::wording::intervention_text;
 
 #[derive(Default)]
 pub(crate) struct Narration {

@@ -5,9 +5,9 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::scenario::{Order, Step};
 use otterkeeper_sim::sim::{EventDetail, SimAction, SimEvent};
 
-use crate::sentence::client_name;
 use crate::state::Model;
 use crate::state::weight;
+use crate::wording::client_name;
 
 /// The arguments that stand for a node, and those that stand for a client.
 const NODE_NAMES: [&str; 6] = [

@@ -77,7 +77,7 @@ fn every_lesson_can_be_done_by_its_button() {
             // Every event has a sentence in Korean, broken invariants included.
             let words = Words::new(Lang::Ko);
             for event in model.run.journal() {
-                let text = crate::sentence::sentence(&words, event);
+                let text = crate::wording::describe_event(&words, event);
                 assert!(!is_english(&text), "{}: {text}", lesson.name);
             }
             let expected: Vec<_> = lesson.breaks().map(Property::named).collect();

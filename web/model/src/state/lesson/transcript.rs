@@ -3,8 +3,8 @@
 
 use crate::clusters::screens_of;
 use crate::i18n::Lang;
-use crate::sentence::markup;
 use crate::state::{Learn, Model};
+use crate::wording::markup;
 
 /// What a screen says.
 pub struct Passage {

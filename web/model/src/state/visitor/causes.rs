@@ -8,9 +8,9 @@ use otterkeeper_sim::raft::note::{Note, Role, RoleReason, VoteRefusal};
 use otterkeeper_sim::sim::{EventDetail, SimAction};
 
 use super::truth::{Truth, numbers};
-use crate::sentence::intervention_text;
 use crate::state::clients::writes::value_of;
 use crate::state::{Model, raft_note};
+use crate::wording::intervention_text;
 
 impl Truth<'_> {
     /// Whether a sentence about a cause is true; `None` if it is no such sentence.

@@ -3,7 +3,7 @@
 use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
 
 use super::truth::{Truth, numbers};
-use crate::sentence::client_name;
+use crate::wording::client_name;
 
 impl Truth<'_> {
     pub(super) fn check_scene_headline(&mut self, text: &str) {

@@ -9,8 +9,8 @@ use super::Findings;
 use crate::clusters::lessons;
 use crate::i18n::Lang;
 use crate::screens::BREAK;
-use crate::sentence::client_name;
 use crate::state::{Cell, Learn, LessonProgress, Model, Phase, Travel};
+use crate::wording::client_name;
 
 fn progress(model: &Model) -> &LessonProgress {
     model.course.lesson.as_ref().unwrap()

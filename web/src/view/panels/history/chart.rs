@@ -5,8 +5,8 @@ use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Word, seconds};
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::Model;
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use super::bands::{Band, bands};
@@ -81,7 +81,7 @@ pub(super) fn chart(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html
         let (line, middle) = (bottom, bottom + height / 2.0);
         bottom += height;
         html! {
-            <g key={client.0}><path class="lane" d={format!("M0 {line:.1}H{WIDTH}")} /><text class="who" x="10" y={format!("{:.1}", middle + 4.0)}>{ sentence::client_name(*client) }</text></g>
+            <g key={client.0}><path class="lane" d={format!("M0 {line:.1}H{WIDTH}")} /><text class="who" x="10" y={format!("{:.1}", middle + 4.0)}>{ wording::client_name(*client) }</text></g>
         }
     });
     let commits = commits(model);
@@ -156,7 +156,7 @@ fn drawn_bar(
         bar.behind.is_some().then_some("behind")
     );
     let key = format!("{}-{}", bar.client.0, bar.call.tag);
-    let client = sentence::client_name(bar.client);
+    let client = wording::client_name(bar.client);
     let title = format!("{client}: {}", command::typed(&bar.call.request));
     let point = committed(bar, commits).map(|(_, at)| html! { <path class="point" data-testid="point" d={format!("M{:.1} {:.1}v13", x(at), y - 2.0)} /> });
     html! {

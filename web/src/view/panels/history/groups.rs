@@ -2,8 +2,8 @@
 
 use litemap::LiteMap;
 use otterkeeper_sim::sim::ClientId;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Panel};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use super::Bar;
@@ -67,7 +67,7 @@ pub(super) fn buttons(
     }
     let clients = counts.iter().map(|(client, count)| {
         let on = !choices.callers_hidden.contains(client);
-        html! { <button key={client.0} class="btn" data-testid={format!("caller-{}", client.0)} aria-pressed={on.to_string()} onclick={props.handle.on(Panel::ToggleCaller(*client))}>{ sentence::client_name(*client) }<span class="num">{ count }</span></button> }
+        html! { <button key={client.0} class="btn" data-testid={format!("caller-{}", client.0)} aria-pressed={on.to_string()} onclick={props.handle.on(Panel::ToggleCaller(*client))}>{ wording::client_name(*client) }<span class="num">{ count }</span></button> }
     });
     let left = (shown < all.len()).then(|| {
         let arguments = args![n = shown as u64, all = all.len() as u64];

@@ -8,8 +8,8 @@ use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
 use otterkeeper_sim::sim::SimEvent;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Layout;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Timeline};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
@@ -56,7 +56,7 @@ fn side(model: &Model, name: &str, events: &[Rc<SimEvent>]) -> Html {
     let rows = events.iter().enumerate().map(|(place, event)| {
         let at = seconds(model.run.since_start(event.time).0);
         let class = (place == 0).then_some("first");
-        html! { <li key={place} {class}><time>{ at }</time><span>{ sentence::sentence(words, event) }</span></li> }
+        html! { <li key={place} {class}><time>{ at }</time><span>{ wording::describe_event(words, event) }</span></li> }
     });
     let rows: Vec<Html> = rows.collect();
     let nothing = rows
@@ -91,7 +91,7 @@ fn states(model: &Model, names: [&str; 2]) -> Html {
 fn state(model: &Model, cluster: &dyn ClusterView, id: NodeId) -> String {
     let words = &model.words;
     let say = |member: MemberView| {
-        let role = sentence::role(words, member.role);
+        let role = wording::role(words, member.role);
         let (term, commit) = (member.term.0, member.commit.0);
         words.with("compare-node", &args![role, term, commit])
     };
@@ -115,7 +115,7 @@ pub(crate) fn ghosts(model: &Model, layout: &Layout) -> Html {
     let marks = differ.map(|id| {
         let at = layout.node(id);
         let would = match is(ghost, id) {
-            Some((role, term)) => format!("{} t{}", sentence::role(words, role), term.0),
+            Some((role, term)) => format!("{} t{}", wording::role(words, role), term.0),
             None => words.get("role-down"),
         };
         html! {

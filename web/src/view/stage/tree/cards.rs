@@ -5,8 +5,8 @@ use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::layout::space::pill;
 use otterkeeper_web_model::layout::tree::TreeLayout;
-use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Guest, Model, News, Storage, Ui};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use super::colour;
@@ -77,7 +77,7 @@ fn client(
             data-testid={test_id(guest)} transform={spot.translate()} onclick={handle.on(Ui::ClientMenu(guest.id))} {onkeydown}>
             <title>{ label }</title>{ for icicles }
             { plate("lift", at(0.0, 3.0), size, 16) }{ plate("plate", at(0.0, 0.0), size, 16) }
-            { for card.left.map(|left| session_ring(letter, ring, left)) }{ badge(letter, ring * 1.3, &sentence::client_name(guest.id)) }{ for crown }
+            { for card.left.map(|left| session_ring(letter, ring, left)) }{ badge(letter, ring * 1.3, &wording::client_name(guest.id)) }{ for crown }
             { text("strong", at(x, y - pitch), clipped(&card.title, columns)) }
             { text("doing", at(x, y), clipped(&card.doing, columns)) }
             { text("small session", at(x, 4.0 + pitch), card.session) }

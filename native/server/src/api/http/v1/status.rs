@@ -100,8 +100,8 @@ pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Respo
     match leader.await.flatten() {
         Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
         Err(refusal) => {
-            let sentence = format!("not ready: {}\n", refusal.message);
-            (StatusCode::SERVICE_UNAVAILABLE, sentence).into_response()
+            let message = format!("not ready: {}\n", refusal.message);
+            (StatusCode::SERVICE_UNAVAILABLE, message).into_response()
         }
     }
 }

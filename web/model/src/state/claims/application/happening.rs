@@ -9,8 +9,8 @@ use otterkeeper_sim::recipe::queue::{ConsumerEvent, ProducerEvent};
 use otterkeeper_sim::recipe::{RecipeCommand, RecipeEvent};
 use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, SimAction, SimEvent};
 
-use crate::sentence::{client_name, intervention_text};
 use crate::state::{Model, new_role};
+use crate::wording::{client_name, intervention_text};
 
 pub(super) struct Happening {
     pub(super) key: &'static str,

@@ -14,7 +14,7 @@ use otterkeeper_sim::raft::note::{
 };
 use otterkeeper_sim::sim::{ClientId, End, EventDetail, LossReason, Property, SimEvent};
 
-pub use self::client::client_sentence;
+pub use self::client::describe_client_event;
 pub use self::finding::{finding, halt, misfit};
 pub use self::intervention::intervention_text;
 pub use self::message::{end, flight, kind, says};
@@ -48,7 +48,7 @@ pub fn actor(what: &EventDetail) -> Actor {
     }
 }
 
-pub fn sentence(words: &Words, event: &SimEvent) -> String {
+pub fn describe_event(words: &Words, event: &SimEvent) -> String {
     match &event.what {
         EventDetail::Note { node, note } => noted(words, node.0, note),
         EventDetail::Delivered { .. } | EventDetail::Synced { .. } => String::new(),
@@ -78,7 +78,7 @@ pub fn sentence(words: &Words, event: &SimEvent) -> String {
         EventDetail::Halted { node, why } => {
             words.with("halted", &args![node, why = halt(words, why)])
         }
-        EventDetail::Client { client, event } => client_sentence(words, *client, event),
+        EventDetail::Client { client, event } => describe_client_event(words, *client, event),
         EventDetail::Intervened(one) => intervention_text(words, one),
         EventDetail::Violated(violation) => {
             let name = guarantee(words, violation.property);

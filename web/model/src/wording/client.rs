@@ -13,7 +13,7 @@ use crate::command::{error_name, event_name, typed};
 use crate::i18n::{Word, Words};
 
 /// What happened at a client, as a sentence.
-pub fn client_sentence(words: &Words, client: ClientId, event: &ClientEvent) -> String {
+pub fn describe_client_event(words: &Words, client: ClientId, event: &ClientEvent) -> String {
     let say = |key: &str, arguments: &[(&str, Word)]| {
         words.with(key, &[arguments, &args![client]].concat())
     };
