@@ -1,6 +1,7 @@
 //! The command line and the shell, against real servers.
 
 mod bench;
+mod commands;
 mod deposed_leader;
 mod dev;
 mod doctor;
@@ -13,5 +14,4 @@ mod streams;
 mod supervision;
 mod terminal;
 mod tools;
-mod verbs;
 mod watch;

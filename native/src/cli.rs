@@ -10,9 +10,9 @@ mod data;
 mod help;
 mod migration;
 mod remote;
+mod session_command;
 mod shell;
 mod tools;
-mod verb;
 
 use std::process::ExitCode;
 
@@ -31,8 +31,8 @@ use self::coordination::{elect, group, leader, lock, queue, service, settings};
 use self::data::watch;
 use self::help::with_help;
 use self::migration::{backup, import_zookeeper, mirror, restore};
+use self::session_command::{Online, behind_the_command, with_dashes};
 use self::tools::{bench, completions, man, replay, sim};
-use self::verb::{Online, behind_the_command, with_dashes};
 
 /// A ZooKeeper-compatible coordination service, built on Raft.
 #[derive(Parser)]
@@ -56,7 +56,7 @@ enum Command {
     #[cfg(feature = "tls")]
     Certificate(cluster::certificate::Args),
     #[command(flatten)]
-    Verb(Box<Online>),
+    Session(Box<Online>),
     Shell(shell::Args),
     Watch(watch::Args),
     Lock(lock::Args),
@@ -117,11 +117,14 @@ pub fn main() -> ExitCode {
         Command::Mirror(args) => mirror::run(*args),
         #[cfg(feature = "tls")]
         Command::Certificate(args) => cluster::certificate::run(&args),
-        Command::Verb(online) => {
-            let Online { mut remote, verb } = *online;
-            remote.may_read_old = verb.only_reads();
-            let verb = verb.prepare(StandardInput::Data);
-            remote.run_with(verb, async |session, verb| verb.run(session).await)
+        Command::Session(online) => {
+            let Online {
+                mut remote,
+                command,
+            } = *online;
+            remote.may_read_old = command.only_reads();
+            let command = command.prepare(StandardInput::Data);
+            remote.run_with(command, async |session, command| command.run(session).await)
         }
         Command::Shell(args) => shell::run(args),
         Command::Watch(args) => watch::run(args),

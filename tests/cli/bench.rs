@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder, wait_until};
 use serde_json::{Value, json};
 
-use super::verbs::Line;
+use super::commands::Line;
 
 #[test]
 fn a_measurement_says_what_it_leaves() {

@@ -9,7 +9,7 @@ use std::thread;
 use otterkeeper_tests::process::{Process, binary, http, temp_folder, wait_until};
 use serde_json::Value;
 
-use super::verbs::Line;
+use super::commands::Line;
 
 #[test]
 fn a_subtree_goes_from_one_cluster_to_another() {
@@ -69,8 +69,8 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     let list = ["ls", "-R", "/app"];
     assert_eq!(to.run(&list), from.run(&list));
     for znode in ["/app", "/app/bytes", "/app/box/n-0000000001"] {
-        for verb in [["get", "-b"], ["getAcl", "--timeout=10000"]] {
-            let args = [verb[0], verb[1], znode];
+        for command in [["get", "-b"], ["getAcl", "--timeout=10000"]] {
+            let args = [command[0], command[1], znode];
             assert_eq!(to.run(&args), from.run(&args), "{args:?}");
         }
     }

@@ -6,7 +6,7 @@ use std::thread;
 use otterkeeper_tests::process::{Process, binary, wait_until};
 use serde_json::{Value, json};
 
-use super::verbs::Line;
+use super::commands::Line;
 
 /// Starts a consumer that keeps the first entry of a queue claimed.
 fn claim_first(line: &Line, queue: &str) -> Process {

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use otterkeeper_tests::process::{Process, binary, metric, skip_unless_linux, wait_until};
 
-use super::verbs::Line;
+use super::commands::Line;
 
 /// A session that is open while the input is read would expire if that takes long.
 #[test]

@@ -166,7 +166,7 @@ fn the_shells_keys() {
     terminal.shows("Created /whiskers");
     terminal.shows(READY);
 
-    // Paths and verbs are completed. Completion gives up when the server is slow, so the key is pressed
+    // Paths and commands are completed. Completion gives up when the server is slow, so the key is pressed
     // again.
     let completes = |terminal: &mut Terminal, line: &str| {
         let complete = || {

@@ -12,7 +12,7 @@ use otterkeeper_tests::process::{
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::verbs::Line;
+use super::commands::Line;
 
 /// The path of a file in a folder, as a command is told it.
 fn file_in(folder: &TempDir, name: &str) -> String {

@@ -22,7 +22,7 @@ pub fn mirror(binary: &Path, zoo_cfg: &Path) -> Command {
     command
 }
 
-fn command(binary: &Path, verb: &str) -> Command {
+fn command(binary: &Path, subcommand: &str) -> Command {
     let mut command = Command::new(binary);
     // Inherited variables would change its settings, or fill its log with warnings.
     for (name, _) in std::env::vars_os() {
@@ -30,7 +30,7 @@ fn command(binary: &Path, verb: &str) -> Command {
             command.env_remove(name);
         }
     }
-    command.arg(verb);
+    command.arg(subcommand);
     command
 }
 

@@ -319,8 +319,8 @@ fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
     let mut tokens: Vec<u64> = (0..5).map(|_| token(&cluster, 1)).collect();
     (1..3).for_each(|number| cluster.kill(number));
     let data = cluster.data(0).display().to_string();
-    for verb in [&["recover"][..], &["restore", &file], &["restore", &file]] {
-        does(&[verb, &["--id", "1", "--data", &data]].concat());
+    for command in [&["recover"][..], &["restore", &file], &["restore", &file]] {
+        does(&[command, &["--id", "1", "--data", &data]].concat());
         run_alone(&mut cluster, 0);
         tokens.extend((0..2).map(|_| token(&cluster, 0)));
         cluster.kill(0);

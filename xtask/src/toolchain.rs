@@ -119,9 +119,16 @@ impl Toolchain {
             .env("CARGO_INCREMENTAL", "0")
     }
 
-    fn call(self, verb: &str, what: &str, target: &str, std: &str, arguments: &[&str]) -> Step {
+    fn call(
+        self,
+        subcommand: &str,
+        what: &str,
+        target: &str,
+        std: &str,
+        arguments: &[&str],
+    ) -> Step {
         let folder = folder();
-        let common = [verb, "--target", target, "--target-dir"];
+        let common = [subcommand, "--target", target, "--target-dir"];
         match self {
             Self::Installed => Step::cargo(what, &common).args(&[folder]).args(arguments),
             Self::Debian => Step::new(what, DEBIAN_FILES[1])

@@ -197,14 +197,16 @@ mod tests {
 
     use super::*;
     use crate::cli::Cli;
-    use crate::cli::verb::with_dashes;
+    use crate::cli::session_command::with_dashes;
 
     #[test]
     fn every_command_has_its_group() {
         let listed = GROUPS.iter().flat_map(|(_, commands)| *commands);
         let listed: Vec<&str> = listed.copied().collect();
         let root = Cli::command();
-        let shown = root.get_subcommands().filter(|verb| !verb.is_hide_set());
+        let shown = root
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set());
         let shown: BTreeSet<&str> = shown.map(Command::get_name).collect();
         assert_eq!(listed.iter().copied().collect::<BTreeSet<_>>(), shown);
         assert_eq!(listed.len(), shown.len(), "none is listed twice");

@@ -1,4 +1,4 @@
-//! `otterkeeper shell`: runs several verbs in one session, with a history and completion of verbs and paths.
+//! `otterkeeper shell`: runs several commands in one session, with a history and completion of commands and paths.
 //! From a pipe, it reads lines without showing a prompt. `terminal` reads the input.
 
 mod line_reader;
@@ -20,7 +20,7 @@ use super::args::values::{server, znode};
 use super::console::failure::Failure;
 use super::console::print::errln;
 use super::remote::{Remote, Session};
-use super::verb::{Verb, with_dashes};
+use super::session_command::{SessionCommand, with_dashes};
 
 /// Number of lines that `history` shows.
 const HISTORY: usize = 1_000;
@@ -43,7 +43,7 @@ pub(crate) struct Args {
 )]
 enum ShellCommand {
     #[command(flatten)]
-    Verb(Verb),
+    Session(SessionCommand),
     /// Authenticate, for example with `addauth digest user:password`.
     Addauth { scheme: String, auth: String },
     /// Set a persistent watch on a znode and, by default, all its descendants.
@@ -97,12 +97,12 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             failed: false,
             closed: false,
         };
-        let verbs = ShellCommand::command();
-        let verbs = verbs
+        let commands = ShellCommand::command();
+        let commands = commands
             .get_subcommands()
-            .map(|verb| verb.get_name().to_owned())
+            .map(|command| command.get_name().to_owned())
             .chain(outside::COMMANDS.map(str::to_owned));
-        let mut terminal = Terminal::open(verbs.collect());
+        let mut terminal = Terminal::open(commands.collect());
         if io::stdin().is_terminal() {
             errln!(
                 "connected to {}; `help` lists all commands",
@@ -172,7 +172,7 @@ impl Shell {
         let words = split(line).unwrap_or_default();
         if words
             .first()
-            .is_some_and(|verb| outside::COMMANDS.contains(&&**verb))
+            .is_some_and(|command| outside::COMMANDS.contains(&&**command))
         {
             if let Err(failure) = outside::run(session, &words).await {
                 self.fail(session, &failure);
@@ -210,7 +210,7 @@ impl Shell {
 
     async fn run(&mut self, session: &mut Session<'_>, line: ShellCommand) -> Result<(), Failure> {
         match line {
-            ShellCommand::Verb(_)
+            ShellCommand::Session(_)
             | ShellCommand::Addauth { .. }
             | ShellCommand::AddWatch { .. }
             | ShellCommand::Removewatches { .. }
@@ -219,8 +219,8 @@ impl Shell {
                 let what = "the session is closed; run `connect` to open a new one";
                 Err(Failure::Usage(what.into()))
             }
-            ShellCommand::Verb(verb) => {
-                let reading = spawn_blocking(|| verb.prepare(StandardInput::Commands));
+            ShellCommand::Session(command) => {
+                let reading = spawn_blocking(|| command.prepare(StandardInput::Commands));
                 reading.await.map_err(io::Error::from)??.run(session).await
             }
             ShellCommand::Addauth { scheme, auth } => {

@@ -105,8 +105,8 @@ fn a_pending_removal_waits_visibly_for_a_majority_and_can_be_cancelled() {
     (0..2).for_each(|number| cluster.run(number));
     run(&cluster, 0, "create /before");
     let server = &cluster.member(0).http;
-    for verb in ["cancel", "remove"] {
-        let refused = otterkeeper(&["cluster", verb, "4", "--server", server]);
+    for command in ["cancel", "remove"] {
+        let refused = otterkeeper(&["cluster", command, "4", "--server", server]);
         let output = String::from_utf8_lossy(&refused.stderr);
         assert!(
             output.contains("the removal of member 1 is pending"),
@@ -147,11 +147,11 @@ fn an_empty_server_founds_a_cluster_and_a_removed_one_stays_out() {
 
 #[test]
 fn an_interrupted_restore_or_recovery_serves_only_once_it_is_repeated() {
-    for (state, verb) in [("filling", "restore"), ("recovering", "recover")] {
+    for (state, command) in [("filling", "restore"), ("recovering", "recover")] {
         let (_ports, mut cluster) = stopped(state, 1);
         cluster.run(0);
         assert!(!cluster.ends(0));
-        assert!(cluster.log(0).contains(&format!("otterkeeper {verb}")));
+        assert!(cluster.log(0).contains(&format!("otterkeeper {command}")));
 
         unpack("0.1.3/backup.tar.gz", cluster.folder());
         let backup = cluster
@@ -160,8 +160,8 @@ fn an_interrupted_restore_or_recovery_serves_only_once_it_is_repeated() {
             .display()
             .to_string();
         let data = format!("--data={}", cluster.data(0).display());
-        let mut words = vec![verb, "--id=1", &data];
-        words.extend((verb == "restore").then_some(&*backup));
+        let mut words = vec![command, "--id=1", &data];
+        words.extend((command == "restore").then_some(&*backup));
         wait_for_success(&words);
         cluster.run(0);
         cluster.wait(0);

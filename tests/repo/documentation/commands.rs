@@ -356,7 +356,7 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
         // These concern the reader's own package.
         ["init" | "run"] | ["add", "tokio", ..] => takes(Command::new("cargo"), arguments),
         ["fuzz", "run", target, ..] => exists(format!("tests/fuzz/targets/{target}.rs")),
-        [verb @ ("bench" | "build" | "run" | "test"), rest @ ..] => {
+        [command @ ("bench" | "build" | "run" | "test"), rest @ ..] => {
             let after = |flag: &str| {
                 let place = rest.iter().position(|argument| *argument == flag)?;
                 rest.get(place + 1).copied()
@@ -370,7 +370,7 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
             {
                 return Err(format!("{package} has no feature {feature}"));
             }
-            match (*verb, after("--example")) {
+            match (*command, after("--example")) {
                 (_, Some(example)) => exists(format!("{}/examples/{example}.rs", member.folder)),
                 ("test", None) => {
                     let module = rest

@@ -18,10 +18,10 @@ fn resumes(cluster: &Cluster, password: &[u8]) -> bool {
     wire.frame().expect("it answers")[8..16] == SESSION.to_be_bytes()
 }
 
-fn start(cluster: &mut Cluster, verb: &str, source: &Path) {
+fn start(cluster: &mut Cluster, command: &str, source: &Path) {
     let (source, data) = (source.display(), cluster.data(0));
     let data = format!("--data={}", data.display());
-    let done = otterkeeper(&[verb, "--id=1", &data, &source.to_string()]);
+    let done = otterkeeper(&[command, "--id=1", &data, &source.to_string()]);
     assert!(done.status.success(), "{done:?}");
     cluster.run(0);
     cluster.wait(0);

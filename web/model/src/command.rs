@@ -93,8 +93,8 @@ pub const USAGE: &[&str] = &[
 pub fn parse(text: &str) -> Result<Parsed, Mistake> {
     let words = split(text).map_err(|_| Mistake::OpenQuote)?;
     let mut words = words.iter().map(String::as_str);
-    let verb = words.next().unwrap_or_default();
-    let allowed = match verb {
+    let command = words.next().unwrap_or_default();
+    let allowed = match command {
         "help" | "?" => return Ok(Parsed::Help),
         "close" | "quit" => return Ok(Parsed::Request(Request::Close)),
         "create" => "se",
@@ -133,14 +133,14 @@ pub fn parse(text: &str) -> Result<Parsed, Mistake> {
     if !path.starts_with('/') || (path.len() > 1 && path.ends_with('/') && !sequential) {
         return Err(Mistake::BadPath(path));
     }
-    if verb == "deleteall" {
+    if command == "deleteall" {
         return match path.as_str() {
             "/" => Err(Mistake::BadPath(path)),
             _ => Ok(Parsed::DeleteAll(path)),
         };
     }
     let data = rest.get(1..).unwrap_or_default().join(" ");
-    Ok(Parsed::Request(match verb {
+    Ok(Parsed::Request(match command {
         "create" => Request::Write(create(
             path,
             &data,
@@ -156,7 +156,7 @@ pub fn parse(text: &str) -> Result<Parsed, Mistake> {
         "delete" => Request::Write(Op::Delete { path, version }),
         "sync" => Request::Sync { path },
         _ => {
-            let kind = match verb {
+            let kind = match command {
                 "get" => ReadKind::Data,
                 "ls" => ReadKind::Children,
                 _ => ReadKind::Exists,
@@ -177,7 +177,7 @@ pub fn typed(request: &Request) -> String {
         Request::Write(op) => typed_op(op),
         Request::Multi(ops) => format!("multi ({})", ops.len()),
         Request::Read(read) | Request::Latest(read) => {
-            let verb = match read.kind {
+            let command = match read.kind {
                 ReadKind::Exists => "stat",
                 ReadKind::Data => "get",
                 ReadKind::Acl => "getAcl",
@@ -186,7 +186,7 @@ pub fn typed(request: &Request) -> String {
                 ReadKind::Ephemerals => "getEphemerals",
             };
             format!(
-                "{verb} {}{}",
+                "{command} {}{}",
                 if read.watch { "-w " } else { "" },
                 read.path
             )
@@ -227,8 +227,8 @@ pub fn label(entry: &Entry) -> String {
 
 /// The value in the label of a write to the otters' znode.
 pub fn otter_value(label: &str) -> Option<&str> {
-    let mut verbs = ["set /otter ", "create /otter "].into_iter();
-    verbs.find_map(|verb| label.strip_prefix(verb))
+    let mut commands = ["set /otter ", "create /otter "].into_iter();
+    commands.find_map(|command| label.strip_prefix(command))
 }
 
 /// The value that an entry writes to the otters' znode.
@@ -239,9 +239,11 @@ pub fn written(entry: &Entry) -> Option<String> {
 /// Whether a label is that of a client's write. Creating the otters' znode without a value only
 /// prepares for one.
 pub fn is_write(label: &str) -> bool {
-    let verb = label.split(' ').next();
-    matches!(verb, Some("create" | "set" | "delete" | "multi" | "setAcl"))
-        && label != "create /otter"
+    let command = label.split(' ').next();
+    matches!(
+        command,
+        Some("create" | "set" | "delete" | "multi" | "setAcl")
+    ) && label != "create /otter"
 }
 
 /// A description that fits into a box of the log table: `+/app`, `/app=1`, `-/app`.

@@ -50,7 +50,7 @@ pub(crate) fn build_server() -> Result<PathBuf> {
 
 /// Compiles the server with `-Cprofile-generate` or `-Cprofile-use`. The named target keeps build scripts out of this, and the
 /// encoded form of the flag lets the path have spaces.
-fn compile(what: &str, verb: &str, profile: &Path) -> Result<PathBuf> {
+fn compile(what: &str, subcommand: &str, profile: &Path) -> Result<PathBuf> {
     let profile = profile.to_str().context("the path is not Unicode")?;
     let (folder, target) = (crate::target("trained"), toolchain::host()?);
     Step::cargo(what, &["build", "--profile", "dist", "--target", &target])
@@ -58,7 +58,7 @@ fn compile(what: &str, verb: &str, profile: &Path) -> Result<PathBuf> {
         .env("CARGO_TARGET_DIR", &folder)
         .env(
             "CARGO_ENCODED_RUSTFLAGS",
-            format!("-Cprofile-{verb}={profile}"),
+            format!("-Cprofile-{subcommand}={profile}"),
         )
         .run()?;
     Ok(folder.join(target).join("dist/otterkeeper"))

@@ -275,8 +275,8 @@ pub(crate) fn unmet(needs: &[Need]) -> Vec<Need> {
 }
 
 /// Makes sure that `cargo VERB` exists, which is rustup's `component`.
-pub(crate) fn require_component(component: &str, verb: &str) -> Result<()> {
-    if output("cargo", &[verb, "--version"]).is_none()
+pub(crate) fn require_component(component: &str, subcommand: &str) -> Result<()> {
+    if output("cargo", &[subcommand, "--version"]).is_none()
         && output("rustup", &["component", "add", component]).is_none()
     {
         bail!(

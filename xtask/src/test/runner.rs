@@ -116,23 +116,23 @@ impl Runner {
         report.tests(step, |output| Ok(doctests(output)));
     }
 
-    fn nextest(&self, what: &str, verb: &str) -> Step {
-        self.command(what, verb)
+    fn nextest(&self, what: &str, subcommand: &str) -> Step {
+        self.command(what, subcommand)
             .args(&["--cargo-metadata".into(), crate::target(METADATA)])
             .args(&["--binaries-metadata".into(), crate::target(BINARIES)])
     }
 
     /// It compiles first, so only nextest's limit for each test applies.
-    fn nextest_with_cargo(&self, what: &str, verb: &str) -> Step {
-        self.command(what, verb)
+    fn nextest_with_cargo(&self, what: &str, subcommand: &str) -> Step {
+        self.command(what, subcommand)
             .unlimited()
             .args(&WORKSPACE)
             .args(&["--tests", "--cargo-profile=fresh"])
     }
 
-    fn command(&self, what: &str, verb: &str) -> Step {
+    fn command(&self, what: &str, subcommand: &str) -> Step {
         Step::new(what, &self.nextest)
-            .args(&["nextest", verb])
+            .args(&["nextest", subcommand])
             .env("CARGO_TARGET_DIR", crate::root().join("target"))
     }
 }

@@ -350,7 +350,7 @@ impl<'a> Run<'a> {
         Ok(results)
     }
 
-    /// Runs a verb of the contestant against its leader.
+    /// Runs a command of the contestant against its leader.
     fn command(&self, arguments: &[&str]) -> Result<Results> {
         let server = self.ensemble.http(self.ensemble.leader()?).to_string();
         let (begun, mut peak) = (Instant::now(), 0.0);

@@ -92,7 +92,7 @@ impl Remedy {
     /// The command without its flags, if one command does it.
     #[must_use]
     pub fn command(self) -> Option<String> {
-        let verb = match self {
+        let command = match self {
             Self::Add => "cluster add",
             Self::Replace(id) => &format!("cluster replace {id}"),
             Self::TakeOver => "cluster take-over",
@@ -105,7 +105,7 @@ impl Remedy {
                 return None;
             }
         };
-        Some(format!("otterkeeper {verb}"))
+        Some(format!("otterkeeper {command}"))
     }
 }
 

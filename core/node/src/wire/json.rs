@@ -43,8 +43,8 @@ mod shape;
 
 use answer::{outcome, read_outcome};
 use shape::{
-    Bye, Consistency, Data, Decimal, EventName, Fields, Kind, Mode, Ops, Outcome, Replaced, Secret,
-    ServerText, Verb, WatchPaths,
+    Bye, Consistency, Data, Decimal, EventName, Fields, Kind, Mode, OpName, Ops, Outcome, Replaced,
+    Secret, ServerText, WatchPaths,
 };
 
 /// The session timeout of a client that does not name one.
@@ -115,7 +115,7 @@ pub fn encode_request(id: u64, request: &Request) -> String {
                 session: Decimal(session.0),
                 password: Secret(password),
             }),
-            ..fields_of(Verb::Connect)
+            ..fields_of(OpName::Connect)
         },
         Request::Write(op) => op_fields(op),
         Request::Multi(ops) => multi_fields(ops),
@@ -126,7 +126,7 @@ pub fn encode_request(id: u64, request: &Request) -> String {
         },
         Request::MultiRead(reads) => Fields {
             ops: Some(Ops::new(Vec::new(), reads.clone())),
-            ..fields_of(Verb::MultiRead)
+            ..fields_of(OpName::MultiRead)
         },
         Request::List(list) => Fields {
             after: (!list.after.is_empty()).then(|| list.after.clone()),
@@ -134,12 +134,12 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             limit: Some(list.limit),
             with_data: list.data.then_some(true),
             read: list.latest.then_some(Consistency::Linearizable),
-            ..fields_at(Verb::List, &list.path)
+            ..fields_at(OpName::List, &list.path)
         },
         Request::AddWatch { path, mode, since } => Fields {
             since: since.map(|zxid| Cursor(zxid.into())),
             recursive: (*mode == WatchMode::Recursive).then_some(true),
-            ..fields_at(Verb::AddWatch, path)
+            ..fields_at(OpName::AddWatch, path)
         },
         Request::SetWatches(had) => Fields {
             since: Some(Cursor(had.zxid.into())),
@@ -150,15 +150,15 @@ pub fn encode_request(id: u64, request: &Request) -> String {
                 persistent: had.persistent.clone(),
                 recursive: had.recursive.clone(),
             }),
-            ..fields_of(Verb::SetWatches)
+            ..fields_of(OpName::SetWatches)
         },
         Request::CheckWatches { path, kind } => Fields {
             kind: Some(Kind(*kind)),
-            ..fields_at(Verb::CheckWatches, path)
+            ..fields_at(OpName::CheckWatches, path)
         },
         Request::RemoveWatches { path, kind } => Fields {
             kind: Some(Kind(*kind)),
-            ..fields_at(Verb::RemoveWatches, path)
+            ..fields_at(OpName::RemoveWatches, path)
         },
         Request::Once(Once {
             number,
@@ -169,11 +169,11 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             answered: (*answered != 0).then_some(*answered),
             ..change_fields(change)
         },
-        Request::Sync { path } => fields_at(Verb::Sync, path),
+        Request::Sync { path } => fields_at(OpName::Sync, path),
         Request::Auth { scheme, proof } => Fields {
             scheme: Some(scheme.clone()),
             data: Some(Data(proof.clone())),
-            ..fields_of(Verb::Auth)
+            ..fields_of(OpName::Auth)
         },
         Request::Reconfig(Reconfig {
             joining,
@@ -189,17 +189,17 @@ pub fn encode_request(id: u64, request: &Request) -> String {
                 leaving: non_empty(leaving),
                 members: non_empty(members),
                 members_version: version.map(|version| Decimal(version.0)),
-                ..fields_of(Verb::Reconfig)
+                ..fields_of(OpName::Reconfig)
             }
         }
-        Request::Explain(Subject::Znode(path)) => fields_at(Verb::Explain, path),
+        Request::Explain(Subject::Znode(path)) => fields_at(OpName::Explain, path),
         Request::Explain(Subject::Session(session)) => Fields {
             session: Some(Decimal(session.0)),
-            ..fields_of(Verb::Explain)
+            ..fields_of(OpName::Explain)
         },
-        Request::WhoAmI => fields_of(Verb::Whoami),
-        Request::Ping => fields_of(Verb::Ping),
-        Request::Close => fields_of(Verb::Close),
+        Request::WhoAmI => fields_of(OpName::Whoami),
+        Request::Ping => fields_of(OpName::Ping),
+        Request::Close => fields_of(OpName::Close),
     };
     write(&Fields {
         id: Some(id),
@@ -337,9 +337,9 @@ fn id_of(text: &str) -> Option<u64> {
 /// The request that the fields describe. Each field is taken out when it is used, so that a field which
 /// remains does not belong to the operation.
 fn request(mut fields: Fields) -> Result<Request, String> {
-    let verb = fields.op.ok_or("a request needs an op")?;
-    let request = match verb {
-        Verb::Connect => Request::Connect(Connect {
+    let op_name = fields.op.ok_or("a request needs an op")?;
+    let request = match op_name {
+        OpName::Connect => Request::Connect(Connect {
             session: fields.session.take().map_or(SessionId(0), SessionId::from),
             password: fields.password.take().map_or([0; 16], |secret| secret.0),
             timeout_ms: fields.timeout_ms.take().unwrap_or(DEFAULT_TIMEOUT_MS),
@@ -350,21 +350,21 @@ fn request(mut fields: Fields) -> Result<Request, String> {
                 .take()
                 .map(|old| (old.session.into(), old.password.0)),
         }),
-        Verb::Create | Verb::Delete | Verb::Set | Verb::SetAcl => {
+        OpName::Create | OpName::Delete | OpName::Set | OpName::SetAcl => {
             let op = op(&mut fields)?;
             numbered(&mut fields, Change::One(op))
         }
-        Verb::Check => return Err("check is allowed only inside a multi".into()),
-        Verb::Multi => {
+        OpName::Check => return Err("check is allowed only inside a multi".into()),
+        OpName::Multi => {
             let ops = fields.ops.take().ok_or("multi needs ops")?;
             numbered(&mut fields, Change::All(ops.writes?))
         }
-        Verb::Get
-        | Verb::Exists
-        | Verb::GetAcl
-        | Verb::Children
-        | Verb::Count
-        | Verb::Ephemerals => {
+        OpName::Get
+        | OpName::Exists
+        | OpName::GetAcl
+        | OpName::Children
+        | OpName::Count
+        | OpName::Ephemerals => {
             let latest = fields.read.take() == Some(Consistency::Linearizable);
             let read = read(&mut fields)?;
             match latest {
@@ -372,11 +372,11 @@ fn request(mut fields: Fields) -> Result<Request, String> {
                 false => Request::Read(read),
             }
         }
-        Verb::MultiRead => {
+        OpName::MultiRead => {
             let ops = fields.ops.take().ok_or("multi_read needs ops")?;
             Request::MultiRead(ops.reads?)
         }
-        Verb::List => Request::List(List {
+        OpName::List => Request::List(List {
             path: path(&mut fields)?,
             after: fields.after.take().unwrap_or_default(),
             prefix: fields.prefix.take().unwrap_or_default(),
@@ -384,7 +384,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
             data: fields.with_data.take().unwrap_or(false),
             latest: fields.read.take() == Some(Consistency::Linearizable),
         }),
-        Verb::AddWatch => Request::AddWatch {
+        OpName::AddWatch => Request::AddWatch {
             path: path(&mut fields)?,
             since: fields.since.take().map(|since| since.0.zxid()),
             mode: match fields.recursive.take() {
@@ -392,7 +392,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
                 _ => WatchMode::Persistent,
             },
         },
-        Verb::SetWatches => {
+        OpName::SetWatches => {
             let had = fields.watches.take().ok_or("set_watches needs watches")?;
             Request::SetWatches(SetWatches {
                 zxid: fields
@@ -408,29 +408,29 @@ fn request(mut fields: Fields) -> Result<Request, String> {
                 recursive: had.recursive,
             })
         }
-        Verb::CheckWatches => Request::CheckWatches {
+        OpName::CheckWatches => Request::CheckWatches {
             path: path(&mut fields)?,
             kind: kind(&mut fields),
         },
-        Verb::RemoveWatches => Request::RemoveWatches {
+        OpName::RemoveWatches => Request::RemoveWatches {
             path: path(&mut fields)?,
             kind: kind(&mut fields),
         },
-        Verb::Sync => Request::Sync {
+        OpName::Sync => Request::Sync {
             path: path(&mut fields)?,
         },
-        Verb::Auth => Request::Auth {
+        OpName::Auth => Request::Auth {
             scheme: fields.scheme.take().ok_or("auth needs a scheme")?,
             proof: fields.data.take().ok_or("auth needs data")?.0,
         },
-        Verb::Reconfig => Request::Reconfig(Reconfig {
+        OpName::Reconfig => Request::Reconfig(Reconfig {
             joining: fields.joining.take().unwrap_or_default(),
             leaving: fields.leaving.take().unwrap_or_default(),
             members: fields.members.take().unwrap_or_default(),
             version: fields.members_version.take().map(Index::from),
             met: Vec::new(),
         }),
-        Verb::Explain => Request::Explain(match fields.session.take() {
+        OpName::Explain => Request::Explain(match fields.session.take() {
             Some(session) => Subject::Session(session.into()),
             None => Subject::Znode(
                 fields
@@ -439,9 +439,9 @@ fn request(mut fields: Fields) -> Result<Request, String> {
                     .ok_or("explain needs a path or a session")?,
             ),
         }),
-        Verb::Whoami => Request::WhoAmI,
-        Verb::Ping => Request::Ping,
-        Verb::Close => Request::Close,
+        OpName::Whoami => Request::WhoAmI,
+        OpName::Ping => Request::Ping,
+        OpName::Close => Request::Close,
     };
     fields.id = None;
     nothing_left(&mut fields)?;
@@ -462,28 +462,28 @@ fn numbered(fields: &mut Fields, change: Change) -> Request {
 
 fn op(fields: &mut Fields) -> Result<Op, String> {
     Ok(match fields.op {
-        Some(Verb::Create) => Op::Create {
+        Some(OpName::Create) => Op::Create {
             path: path(fields)?,
             data: fields.data.take().map(|data| data.0),
             acl: fields.acl.take().unwrap_or_else(|| vec![Acl::open()]),
             mode: mode(fields)?,
             stat: fields.stat.take().unwrap_or(false),
         },
-        Some(Verb::Delete) => Op::Delete {
+        Some(OpName::Delete) => Op::Delete {
             path: path(fields)?,
             version: version(fields),
         },
-        Some(Verb::Set) => Op::SetData {
+        Some(OpName::Set) => Op::SetData {
             path: path(fields)?,
             data: fields.data.take().map(|data| data.0),
             version: version(fields),
         },
-        Some(Verb::SetAcl) => Op::SetAcl {
+        Some(OpName::SetAcl) => Op::SetAcl {
             path: path(fields)?,
             acl: fields.acl.take().ok_or("set_acl needs an acl")?,
             version: version(fields),
         },
-        Some(Verb::Check) => Op::Check {
+        Some(OpName::Check) => Op::Check {
             path: path(fields)?,
             version: version(fields),
         },
@@ -493,12 +493,12 @@ fn op(fields: &mut Fields) -> Result<Op, String> {
 
 fn read(fields: &mut Fields) -> Result<Read, String> {
     let kind = match fields.op {
-        Some(Verb::Get) => ReadKind::Data,
-        Some(Verb::Exists) => ReadKind::Exists,
-        Some(Verb::GetAcl) => ReadKind::Acl,
-        Some(Verb::Children) => ReadKind::Children,
-        Some(Verb::Count) => ReadKind::Descendants,
-        Some(Verb::Ephemerals) => ReadKind::Ephemerals,
+        Some(OpName::Get) => ReadKind::Data,
+        Some(OpName::Exists) => ReadKind::Exists,
+        Some(OpName::GetAcl) => ReadKind::Acl,
+        Some(OpName::Children) => ReadKind::Children,
+        Some(OpName::Count) => ReadKind::Descendants,
+        Some(OpName::Ephemerals) => ReadKind::Ephemerals,
         _ => {
             return Err(
                 "a multi_read can contain only get, exists, children, count and ephemerals".into(),
@@ -557,17 +557,17 @@ fn shorten(text: String) -> String {
     format!("{}...{}", &text[..head], &text[tail..])
 }
 
-fn fields_of(verb: Verb) -> Fields {
+fn fields_of(op_name: OpName) -> Fields {
     Fields {
-        op: Some(verb),
+        op: Some(op_name),
         ..Fields::default()
     }
 }
 
-fn fields_at(verb: Verb, path: &str) -> Fields {
+fn fields_at(op_name: OpName, path: &str) -> Fields {
     Fields {
         path: Some(path.into()),
-        ..fields_of(verb)
+        ..fields_of(op_name)
     }
 }
 
@@ -581,7 +581,7 @@ fn change_fields(change: &Change) -> Fields {
 fn multi_fields(ops: &[Op]) -> Fields {
     Fields {
         ops: Some(Ops::new(ops.to_vec(), Vec::new())),
-        ..fields_of(Verb::Multi)
+        ..fields_of(OpName::Multi)
     }
 }
 
@@ -602,12 +602,12 @@ fn op_fields(op: &Op) -> Fields {
                 mode: (mode != Mode::Persistent).then_some(mode),
                 ttl_ms,
                 stat: stat.then_some(true),
-                ..fields_at(Verb::Create, path)
+                ..fields_at(OpName::Create, path)
             }
         }
         Op::Delete { path, version } => Fields {
             version: any(*version),
-            ..fields_at(Verb::Delete, path)
+            ..fields_at(OpName::Delete, path)
         },
         Op::SetData {
             path,
@@ -616,32 +616,32 @@ fn op_fields(op: &Op) -> Fields {
         } => Fields {
             data: data.clone().map(Data),
             version: any(*version),
-            ..fields_at(Verb::Set, path)
+            ..fields_at(OpName::Set, path)
         },
         Op::SetAcl { path, acl, version } => Fields {
             acl: Some(acl.clone()),
             version: any(*version),
-            ..fields_at(Verb::SetAcl, path)
+            ..fields_at(OpName::SetAcl, path)
         },
         Op::Check { path, version } => Fields {
             version: any(*version),
-            ..fields_at(Verb::Check, path)
+            ..fields_at(OpName::Check, path)
         },
     }
 }
 
 fn read_fields(read: &Read) -> Fields {
-    let verb = match read.kind {
-        ReadKind::Exists => Verb::Exists,
-        ReadKind::Data => Verb::Get,
-        ReadKind::Acl => Verb::GetAcl,
-        ReadKind::Children => Verb::Children,
-        ReadKind::Descendants => Verb::Count,
-        ReadKind::Ephemerals => Verb::Ephemerals,
+    let op_name = match read.kind {
+        ReadKind::Exists => OpName::Exists,
+        ReadKind::Data => OpName::Get,
+        ReadKind::Acl => OpName::GetAcl,
+        ReadKind::Children => OpName::Children,
+        ReadKind::Descendants => OpName::Count,
+        ReadKind::Ephemerals => OpName::Ephemerals,
     };
     Fields {
         watch: read.watch.then_some(true),
-        ..fields_at(verb, &read.path)
+        ..fields_at(op_name, &read.path)
     }
 }
 

@@ -205,8 +205,8 @@ fn of_client(intervention: &SimAction) -> Option<String> {
             value,
             fenced,
         } => {
-            let verb = if *fenced { "store-fenced" } else { "store" };
-            (client, format!("{verb} {path} {value}"))
+            let keyword = if *fenced { "store-fenced" } else { "store" };
+            (client, format!("{keyword} {path} {value}"))
         }
         _ => return None,
     };
@@ -236,13 +236,13 @@ fn request_text(request: &Request) -> Option<String> {
             mode,
             stat: false,
         }) if acl[..] == [Acl::open()] => {
-            let verb = match mode {
+            let command = match mode {
                 CreateMode::Persistent => "create",
                 CreateMode::Ephemeral => "create-ephemeral",
                 CreateMode::PersistentSequential => "create-sequential",
                 _ => return None,
             };
-            format!("{verb} {path}{}", value(data)?)
+            format!("{command} {path}{}", value(data)?)
         }
         Request::Write(Op::SetData {
             path,
@@ -256,7 +256,7 @@ fn request_text(request: &Request) -> Option<String> {
         }) => format!("set-if {version} {path}{}", value(data)?),
         Request::Write(Op::Delete { path, version: -1 }) => format!("delete {path}"),
         Request::Read(Read { kind, path, watch }) => {
-            let verb = match (kind, watch) {
+            let command = match (kind, watch) {
                 (ReadKind::Data, false) => "get",
                 (ReadKind::Data, true) => "get-watch",
                 (ReadKind::Exists, true) => "watch",
@@ -264,7 +264,7 @@ fn request_text(request: &Request) -> Option<String> {
                 (ReadKind::Children, true) => "ls-watch",
                 _ => return None,
             };
-            format!("{verb} {path}")
+            format!("{command} {path}")
         }
         Request::Latest(Read {
             kind: ReadKind::Data,
@@ -278,7 +278,7 @@ fn request_text(request: &Request) -> Option<String> {
 
 fn command_text(command: &RecipeCommand) -> Option<String> {
     let kind = Kind::Exclusive;
-    let (verb, path) = match command {
+    let (keyword, path) = match command {
         RecipeCommand::Lock { path, kind: of } if *of == kind => ("lock", path),
         RecipeCommand::Unlock { path, kind: of } if *of == kind => ("unlock", path),
         RecipeCommand::Stand { path } => ("stand", path),
@@ -303,7 +303,7 @@ fn command_text(command: &RecipeCommand) -> Option<String> {
         RecipeCommand::Call { path } => ("roll", path),
         _ => return None,
     };
-    Some(format!("{verb} {path}"))
+    Some(format!("{keyword} {path}"))
 }
 
 /// One direction of a link, or `all`.

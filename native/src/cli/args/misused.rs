@@ -125,15 +125,15 @@ fn meant(error: &clap::Error, command: &Command) -> Option<String> {
 fn habit(word: &str, command: &Command) -> Option<String> {
     let (_, forms) = HABITS.iter().find(|(habit, _)| *habit == word)?;
     let exists = |form: &&&str| {
-        let verb = form.split(' ').next();
-        verb.is_some_and(|verb| command.find_subcommand(verb).is_some())
+        let subcommand = form.split(' ').next();
+        subcommand.is_some_and(|subcommand| command.find_subcommand(subcommand).is_some())
     };
     forms.iter().find(exists).map(|form| (*form).to_owned())
 }
 
 /// The present form of an argument that only zkCli 3.4 understood.
 fn present_form(error: &clap::Error, command: &Command) -> Option<String> {
-    let is_for = |verbs: &[&str]| verbs.contains(&command.get_name());
+    let is_for = |commands: &[&str]| commands.contains(&command.get_name());
     match text(error, ContextKind::InvalidArg)? {
         "watch" if is_for(&["get", "ls", "stat"]) => Some("-w".into()),
         version if is_for(&["delete", "set"]) && version.parse::<i32>().is_ok() => {
@@ -145,8 +145,10 @@ fn present_form(error: &clap::Error, command: &Command) -> Option<String> {
 
 /// The command whose name has at most two typing errors. Whether letters are capitals does not count.
 fn nearest(word: &str, command: &Command) -> Option<String> {
-    let verbs = command.get_subcommands().filter(|verb| !verb.is_hide_set());
-    let near = verbs.map(Command::get_name).filter_map(|name| {
+    let commands = command
+        .get_subcommands()
+        .filter(|subcommand| !subcommand.is_hide_set());
+    let near = commands.map(Command::get_name).filter_map(|name| {
         let slips = slips(word, name);
         (slips <= 2 && slips + 1 < word.len()).then_some((slips, !READS.contains(&name), name))
     });

@@ -23,11 +23,11 @@ use crate::cli::remote::Remote;
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
-    command: Verb,
+    command: QueueCommand,
 }
 
 #[derive(clap::Subcommand)]
-enum Verb {
+enum QueueCommand {
     /// Append an entry to a queue.
     Put {
         #[command(flatten)]
@@ -76,7 +76,7 @@ enum Verb {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        Verb::Put {
+        QueueCommand::Put {
             remote,
             priority,
             path,
@@ -107,8 +107,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                     }
                 })
         }
-        Verb::List(args) => list::run(args),
-        Verb::Peek { remote, path } => {
+        QueueCommand::List(args) => list::run(args),
+        QueueCommand::Peek { remote, path } => {
             remote.run(
                 async |session| match entries(session, &path, 1).await?.pop() {
                     Some((name, data)) => show(session, &data, json!({ "name": name })),
@@ -116,7 +116,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 },
             )
         }
-        Verb::Take(args) => take::run(args),
-        Verb::Retry(args) => retry::run(args),
+        QueueCommand::Take(args) => take::run(args),
+        QueueCommand::Retry(args) => retry::run(args),
     }
 }

@@ -22,11 +22,11 @@ use crate::cli::remote::{Remote, Session};
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
-    command: Verb,
+    command: ServiceCommand,
 }
 
 #[derive(clap::Subcommand)]
-enum Verb {
+enum ServiceCommand {
     /// Register a service address while a command runs, or until Ctrl-C.
     ///
     /// If the session expires, for example because this machine was suspended, the command keeps
@@ -67,14 +67,14 @@ enum Verb {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        Verb::Register {
+        ServiceCommand::Register {
             remote,
             job,
             path,
             address,
             command,
         } => remote.run(async |session| register(session, &path, &address, &command, job).await),
-        Verb::List { remote, path } => remote.run(async |session| {
+        ServiceCommand::List { remote, path } => remote.run(async |session| {
             let Some(path) = path else {
                 return print_names(session, "/services").await;
             };
@@ -82,7 +82,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             let seen = service.next_event().await?;
             show(session, &seen)
         }),
-        Verb::Watch { remote, path } => remote.run(async |session| {
+        ServiceCommand::Watch { remote, path } => remote.run(async |session| {
             let service = session.client.service(&path);
             tokio::select! {
                 outcome = ended() => outcome,

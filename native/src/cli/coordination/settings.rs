@@ -24,11 +24,11 @@ use crate::cli::remote::{Remote, Session};
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
-    command: Verb,
+    command: SettingsCommand,
 }
 
 #[derive(clap::Subcommand)]
-enum Verb {
+enum SettingsCommand {
     /// Print a configuration, or the value of one key.
     Get {
         #[command(flatten)]
@@ -84,11 +84,13 @@ enum Verb {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        Verb::Get { remote, path, key } => {
+        SettingsCommand::Get { remote, path, key } => {
             remote.run(async |session| get(session, &path, key).await)
         }
-        Verb::List { remote } => remote.run(async |session| print_names(session, "/config").await),
-        Verb::Set {
+        SettingsCommand::List { remote } => {
+            remote.run(async |session| print_names(session, "/config").await)
+        }
+        SettingsCommand::Set {
             remote,
             version,
             remove,
@@ -103,7 +105,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                     set_all(session, &path, Update { version, values }).await
                 })
         }
-        Verb::Watch {
+        SettingsCommand::Watch {
             remote,
             count,
             path,

@@ -65,7 +65,7 @@ struct Import {
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    // Only a `Prepared` verb can run.
+    // Only a `Prepared` command can run.
     let (file, contents) = args.checked.expect("the input has been read");
     let root = args.to.unwrap_or_else(|| contents.root.clone());
     let mut import = Import {

@@ -52,13 +52,13 @@ pub(super) struct Terminal {
 
 impl Terminal {
     /// Starts the thread.
-    pub(super) fn open(verbs: Vec<String>) -> Self {
+    pub(super) fn open(commands: Vec<String>) -> Self {
         let (sender, typed) = mpsc::unbounded_channel();
         let (go, going) = channel::channel();
         let (to, printers) = channel::channel();
         thread::spawn(move || {
             if io::stdin().is_terminal() {
-                edit(verbs, &sender, &going, &to);
+                edit(commands, &sender, &going, &to);
             } else {
                 // An error of the input counts as its end.
                 for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
@@ -101,7 +101,7 @@ impl Terminal {
 }
 
 fn edit(
-    verbs: Vec<String>,
+    commands: Vec<String>,
     to: &mpsc::UnboundedSender<Typed>,
     going: &channel::Receiver<()>,
     printers: &channel::Sender<Printer>,
@@ -117,7 +117,7 @@ fn edit(
         Err(error) => return errln!("cannot use this terminal: {error}"),
     };
     editor.set_helper(Some(Words {
-        verbs,
+        commands,
         to: to.clone(),
     }));
     if let Ok(mut printer) = editor.create_external_printer() {
@@ -158,9 +158,9 @@ fn history() -> Option<PathBuf> {
     Some(folder.join("history"))
 }
 
-/// Completes verbs and paths.
+/// Completes commands and paths.
 struct Words {
-    verbs: Vec<String>,
+    commands: Vec<String>,
     to: mpsc::UnboundedSender<Typed>,
 }
 
@@ -179,8 +179,14 @@ impl Completer for Words {
             .map_or(0, |blank| blank + 1);
         let word = typed.get(start..).unwrap_or_default();
         if typed.trim_start() == word {
-            let of_verbs = self.verbs.iter().filter(|verb| verb.starts_with(word));
-            return Ok((start, of_verbs.map(|verb| format!("{verb} ")).collect()));
+            let of_commands = self
+                .commands
+                .iter()
+                .filter(|command| command.starts_with(word));
+            return Ok((
+                start,
+                of_commands.map(|command| format!("{command} ")).collect(),
+            ));
         }
         if !word.starts_with('/') {
             return Ok((start, Vec::new()));

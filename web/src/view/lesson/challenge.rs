@@ -65,11 +65,11 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
 }
 
 fn name(model: &Model, choice: &Choice) -> String {
-    let verb = model.words.get(&choice.button.key());
+    let action = model.words.get(&choice.button.key());
     if choice.target.is_empty() {
-        verb
+        action
     } else {
-        format!("{verb} ({})", choice.target)
+        format!("{action} ({})", choice.target)
     }
 }
 

@@ -109,7 +109,7 @@ impl Log {
             Some((session, rest)) => (SessionId(session.parse().unwrap()), rest),
             None => (SessionId(2), line),
         };
-        let (verb, rest) = line.split_once(' ').unwrap_or((line, ""));
+        let (command, rest) = line.split_once(' ').unwrap_or((line, ""));
         let read = |kind| {
             let read = Read {
                 kind,
@@ -118,13 +118,13 @@ impl Log {
             };
             self.machine.read(SessionId(0), &read, &self.ids)
         };
-        let result = match verb {
+        let result = match command {
             "stat" => read(ReadKind::Exists),
             "get" => read(ReadKind::Data),
             "ls" => read(ReadKind::Children),
             "getacl" => read(ReadKind::Acl),
             _ => {
-                let request = match verb {
+                let request = match command {
                     "multi" => {
                         let ops = rest.split("; ").filter(|op| !op.is_empty());
                         WriteRequest::Multi(ops.map(op).collect())
@@ -139,7 +139,7 @@ impl Log {
                 }
             }
         };
-        let mut output = describe(verb, &result);
+        let mut output = describe(command, &result);
         for Change { kind, path, .. } in core::mem::take(&mut self.changes) {
             let mark = match kind {
                 EventKind::NodeCreated => '+',
@@ -224,7 +224,7 @@ fn op(line: &str) -> Op {
     }
 }
 
-fn describe(verb: &str, result: &Result<Response, Error>) -> String {
+fn describe(command: &str, result: &Result<Response, Error>) -> String {
     match result {
         Err(error) => error.name().into(),
         Ok(Response::Created { path, stat: None }) => path.clone(),
@@ -232,7 +232,7 @@ fn describe(verb: &str, result: &Result<Response, Error>) -> String {
             path,
             stat: Some(stat),
         }) => format!("{path} {}", stat_text(stat)),
-        Ok(Response::Stat(stat)) if verb == "set" => format!("v{}", stat.version),
+        Ok(Response::Stat(stat)) if command == "set" => format!("v{}", stat.version),
         Ok(Response::Stat(stat)) => stat_text(stat),
         Ok(Response::Data { data: None, .. }) => "null".into(),
         Ok(Response::Data {

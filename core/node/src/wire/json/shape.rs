@@ -23,7 +23,7 @@ pub(super) struct Fields {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) id: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) op: Option<Verb>,
+    pub(super) op: Option<OpName>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) number: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -170,7 +170,7 @@ enum WatchKinds {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Verb {
+pub(super) enum OpName {
     Connect,
     Create,
     Delete,

@@ -117,12 +117,12 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
         ["heal"] => return Ok(SimAction::HealClient(client)),
         ["pause"] => return Ok(SimAction::PauseClient(client)),
         ["resume"] => return Ok(SimAction::ResumeClient(client)),
-        [verb @ ("store" | "store-fenced"), path, value] => {
+        [keyword @ ("store" | "store-fenced"), path, value] => {
             return Ok(SimAction::Store {
                 client,
                 path: path.into(),
                 value: value.into(),
-                fenced: verb == "store-fenced",
+                fenced: keyword == "store-fenced",
             });
         }
         ["create", path, ref rest @ ..] => create(path, rest, CreateMode::Persistent),
@@ -182,12 +182,12 @@ fn open(
 
 fn command(words: &[&str]) -> Option<RecipeCommand> {
     let kind = Kind::Exclusive;
-    let (verb, path, value) = match *words {
-        [verb, path] => (verb, path.to_string(), None),
-        [verb, path, value] => (verb, path.to_string(), Some(value)),
+    let (command, path, value) = match *words {
+        [command, path] => (command, path.to_string(), None),
+        [command, path, value] => (command, path.to_string(), Some(value)),
         _ => return None,
     };
-    Some(match (verb, value) {
+    Some(match (command, value) {
         ("put", Some(value)) => RecipeCommand::Put {
             path,
             priority: PRIORITY,

@@ -1,4 +1,4 @@
-//! The verbs of the command line and the shell against a real server: zkCli's, and our own.
+//! The commands of the command line and the shell against a real server: zkCli's, and our own.
 
 use std::fs;
 use std::io::Write;
@@ -69,7 +69,7 @@ impl Line {
 }
 
 #[test]
-fn zkclis_verbs() {
+fn zkclis_commands() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
     run(&["create", "/a", "one"]);

@@ -1,4 +1,4 @@
-//! The verbs that the command line and the shell share: those of zkCli with the same flags, and a few more.
+//! The commands that the command line and the shell share: those of zkCli with the same flags, and a few more.
 //! Each has a file of its own.
 
 use clap::builder::{Resettable, StyledStr};
@@ -13,9 +13,9 @@ use super::migration::{diff, export, import};
 use super::remote::{Remote, Session};
 use super::tools::sync;
 
-/// The verbs, spelled as in zkCli.
+/// The commands, spelled as in zkCli.
 #[derive(Subcommand)]
-pub(crate) enum Verb {
+pub(crate) enum SessionCommand {
     #[command(alias = "cat")]
     Get(get::Args),
     Set(set::Args),
@@ -56,8 +56,8 @@ pub(crate) enum Verb {
     Whoami(whoami::Args),
 }
 
-impl Verb {
-    /// Whether the verb has a use without a leader, on a server that serves what it has.
+impl SessionCommand {
+    /// Whether the command has a use without a leader, on a server that serves what it has.
     pub(crate) const fn only_reads(&self) -> bool {
         matches!(
             self,
@@ -72,7 +72,7 @@ impl Verb {
         )
     }
 
-    /// Reads the verb's files and standard input. That can block for longer than a session lasts,
+    /// Reads the command's files and standard input. That can block for longer than a session lasts,
     /// so it must not happen on the thread of one.
     pub(crate) fn prepare(mut self, input: StandardInput) -> Result<Prepared, Failure> {
         match &mut self {
@@ -120,41 +120,41 @@ impl Verb {
     }
 }
 
-/// A verb that has read its input.
-pub(crate) struct Prepared(Verb);
+/// A command that has read its input.
+pub(crate) struct Prepared(SessionCommand);
 
 impl Prepared {
-    /// Runs the verb and prints its results.
+    /// Runs the command and prints its results.
     pub(crate) async fn run(self, session: &mut Session<'_>) -> Result<(), Failure> {
         self.0.run(session).await
     }
 }
 
-/// A verb on the command line, where it has the options for the connection too. The shell has a connection
+/// A command on the command line, where it has the options for the connection too. The shell has a connection
 /// already.
 pub(crate) struct Online {
     /// Options for the connection and the output.
     pub(crate) remote: Remote,
-    /// The verb with its arguments.
-    pub(crate) verb: Verb,
+    /// The command with its arguments.
+    pub(crate) command: SessionCommand,
 }
 
 impl Subcommand for Online {
     fn augment_subcommands(cmd: Command) -> Command {
-        let verbs = Verb::augment_subcommands(Command::new("verbs"));
-        let online = verbs.get_subcommands().cloned().map(|verb| {
-            // The help text is the verb's, not that of `Remote`.
+        let commands = SessionCommand::augment_subcommands(Command::new("commands"));
+        let online = commands.get_subcommands().cloned().map(|command| {
+            // The help text is the command's, not that of `Remote`.
             let own = |text: Option<&StyledStr>| match text {
                 Some(text) => Resettable::Value(text.clone()),
                 None => Resettable::Reset,
             };
-            let (short, long) = (own(verb.get_about()), own(verb.get_long_about()));
-            let has_file = verb.get_name() == "export";
-            let verb = Remote::augment_args(verb).about(short).long_about(long);
+            let (short, long) = (own(command.get_about()), own(command.get_long_about()));
+            let has_file = command.get_name() == "export";
+            let command = Remote::augment_args(command).about(short).long_about(long);
             match has_file {
                 // Its -o names a file.
-                true => verb.mut_arg("format", |format| format.short(None)),
-                false => verb,
+                true => command.mut_arg("format", |format| format.short(None)),
+                false => command,
             }
         });
         cmd.subcommands(online)
@@ -165,17 +165,17 @@ impl Subcommand for Online {
     }
 
     fn has_subcommand(name: &str) -> bool {
-        Verb::has_subcommand(name)
+        SessionCommand::has_subcommand(name)
     }
 }
 
 impl FromArgMatches for Online {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let none = || clap::Error::new(clap::error::ErrorKind::MissingSubcommand);
-        let (_, of_verb) = matches.subcommand().ok_or_else(none)?;
+        let (_, of_command) = matches.subcommand().ok_or_else(none)?;
         Ok(Self {
-            remote: Remote::from_arg_matches(of_verb)?,
-            verb: Verb::from_arg_matches(matches)?,
+            remote: Remote::from_arg_matches(of_command)?,
+            command: SessionCommand::from_arg_matches(matches)?,
         })
     }
 
