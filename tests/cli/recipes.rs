@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::thread;
 
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Process, Signal, binary, otterkeeper, wait_until,
+    Cluster, Process, Signal, WAIT_TIMEOUT, binary, otterkeeper, wait_until,
 };
 use serde_json::Value;
 
@@ -41,7 +41,7 @@ impl Background {
     #[track_caller]
     fn says(&self) -> String {
         self.output
-            .recv_timeout(PATIENCE)
+            .recv_timeout(WAIT_TIMEOUT)
             .expect("the command prints another line")
     }
 

@@ -12,7 +12,7 @@ use std::thread;
 use std::time::Instant;
 
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Process, Signal, binary, otterkeeper, skip_unless_linux, temp_folder,
+    Cluster, Process, Signal, WAIT_TIMEOUT, binary, otterkeeper, skip_unless_linux, temp_folder,
     wait_until,
 };
 use rustix::fs::{Mode, OFlags, open};
@@ -77,8 +77,8 @@ impl Terminal {
 
     /// Waits until a text appears, drops the output up to its end, and returns what stood before it. Returns
     /// `None` if it does not appear.
-    fn appears(&mut self, text: &str, patience: Duration) -> Option<String> {
-        let until = Instant::now() + patience;
+    fn appears(&mut self, text: &str, timeout: Duration) -> Option<String> {
+        let until = Instant::now() + timeout;
         loop {
             if let Some(at) = self.unread.find(text) {
                 let rest = self.unread.split_off(at + text.len());
@@ -96,7 +96,7 @@ impl Terminal {
     }
 
     fn shows(&mut self, text: &str) -> String {
-        let before = self.appears(text, PATIENCE);
+        let before = self.appears(text, WAIT_TIMEOUT);
         before
             .unwrap_or_else(|| panic!("timed out waiting for {text:?}; last saw {:?}", self.unread))
     }
@@ -275,7 +275,7 @@ fn other_clients_text_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
         let shown = terminal.shows(r"\u009b2J");
         assert!(!shown.contains("\x1b]"), "{args:?}: {shown:?}");
         // Reads to the end of the output.
-        terminal.appears("\0", PATIENCE);
+        terminal.appears("\0", WAIT_TIMEOUT);
         for raw in ["\x1b]", "\x07", "\u{9b}", "\nforged"] {
             assert!(
                 !terminal.unread.contains(raw),

@@ -38,7 +38,7 @@ const PERIOD_US: u64 = 2_000_000;
 const REGISTERS: u64 = 3;
 const SESSION: Duration = Duration::from_secs(6);
 /// Every request ends in this time, because faults are shorter, and sessions expire sooner.
-const PATIENCE: Duration = Duration::from_secs(45);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// A request about a register.
 pub(super) struct Call {
@@ -156,7 +156,7 @@ impl Worker {
                     _ => self.count(client).await,
                 }
             };
-            let Ok(outcome) = timeout(PATIENCE, request).await else {
+            let Ok(outcome) = timeout(WAIT_TIMEOUT, request).await else {
                 let wrong = format!("client {} waits for {work:?}", self.number);
                 return self.notes.wrong.push(wrong);
             };

@@ -19,7 +19,9 @@ use otterkeeper_core::node::{Boot, Node, digest_id};
 use otterkeeper_core::request::{Identity, Reply, Request};
 use otterkeeper_core::time::Time;
 use otterkeeper_core::wire::json::{decode_request, encode_reply};
-use otterkeeper_tests::process::{Cluster, PATIENCE, lock_fixed_ports, otterkeeper, temp_folder};
+use otterkeeper_tests::process::{
+    Cluster, WAIT_TIMEOUT, lock_fixed_ports, otterkeeper, temp_folder,
+};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
@@ -166,7 +168,9 @@ struct Session(WebSocket<TcpStream>);
 impl Session {
     fn open(server: &str) -> Self {
         let stream = TcpStream::connect(server).expect("it listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("it is open");
+        stream
+            .set_read_timeout(Some(WAIT_TIMEOUT))
+            .expect("it is open");
         let opened = tungstenite::client(format!("ws://{server}/ws"), stream);
         Self(opened.expect("it is served").0)
     }

@@ -5,14 +5,14 @@ use core::time::Duration;
 use std::time::Instant;
 
 /// How long anything may take on a loaded machine.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two polls is a tenth of the time waited so far, within these bounds.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
 
 /// Polls `look` until its result satisfies `holds`, and returns that result.
 ///
 /// # Panics
-/// After [`PATIENCE`], with `what` and the last result.
+/// After [`WAIT_TIMEOUT`], with `what` and the last result.
 #[track_caller]
 pub fn wait_until<T: Debug>(
     what: &str,
@@ -33,8 +33,8 @@ pub fn wait_until<T: Debug>(
 #[track_caller]
 pub fn pause(waited: Duration, what: &str, seen: &dyn Debug) -> Duration {
     assert!(
-        waited < PATIENCE,
-        "timed out after {PATIENCE:?} waiting until {what}; last saw {seen:?}"
+        waited < WAIT_TIMEOUT,
+        "timed out after {WAIT_TIMEOUT:?} waiting until {what}; last saw {seen:?}"
     );
     (waited / 10).clamp(PAUSES.0, PAUSES.1)
 }
@@ -53,6 +53,6 @@ mod tests {
     #[test]
     #[should_panic = "waiting until a member leads; last saw [\"follower\"]"]
     fn a_timeout_says_what_it_waited_for_and_what_it_saw() {
-        pause(PATIENCE, "a member leads", &["follower"]);
+        pause(WAIT_TIMEOUT, "a member leads", &["follower"]);
     }
 }

@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
 /// How long a reply may take.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The error code in a reply's frame.
 #[must_use]
@@ -44,7 +44,7 @@ impl Wire {
     /// A connection to this address that is open already.
     pub fn over(stream: TcpStream, address: &str) -> io::Result<Self> {
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
         Ok(Self {
             stream,
             address: address.to_owned(),
@@ -79,7 +79,7 @@ impl Wire {
                 panic!(
                     "{} neither answers nor closes within {} s after {}",
                     self.address,
-                    PATIENCE.as_secs(),
+                    WAIT_TIMEOUT.as_secs(),
                     self.last.escape_ascii()
                 )
             }

@@ -15,7 +15,7 @@ use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_core::service::path;
 use otterkeeper_core::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, PATIENCE, http, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, WAIT_TIMEOUT, http, otterkeeper, wait_until};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
@@ -49,7 +49,7 @@ impl Socket {
     fn open_at(cluster: &Cluster, path: &str) -> Self {
         let server = &cluster.member(0).http;
         let stream = TcpStream::connect(server).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         Self(
             tungstenite::client(format!("ws://{server}{path}"), stream)
                 .unwrap()
@@ -263,9 +263,9 @@ fn a_mirror_says_so_and_serves_reads() {
 
     // The Rust client gives up by itself, however long it would wait for a leader.
     let options = otterkeeper_client::ConnectOptions::new([&cluster.member(0).http]);
-    let connect = otterkeeper_client::Client::connect(options.connect_timeout(PATIENCE * 100));
+    let connect = otterkeeper_client::Client::connect(options.connect_timeout(WAIT_TIMEOUT * 100));
     let runtime = tokio::runtime::LocalRuntime::new().unwrap();
-    let outcome = runtime.block_on(async { tokio::time::timeout(PATIENCE, connect).await });
+    let outcome = runtime.block_on(async { tokio::time::timeout(WAIT_TIMEOUT, connect).await });
     let error = outcome.unwrap().unwrap_err().to_string();
     assert!(error.contains(cause), "{error}");
 }

@@ -6,7 +6,7 @@ use std::thread::scope;
 
 use otterkeeper_rig::wire::Wire;
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Reply, Request, metric, skip_unless_linux, wait_until,
+    Cluster, Reply, Request, WAIT_TIMEOUT, metric, skip_unless_linux, wait_until,
 };
 
 const LEAST_BUDGET: &str = "--memory-bytes=128MiB";
@@ -26,7 +26,7 @@ fn send(request: Request) -> Reply {
 /// A connection on which this text was sent.
 fn open(cluster: &Cluster, text: &str) -> TcpStream {
     let mut stream = TcpStream::connect(&cluster.member(0).http).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     stream.write_all(text.as_bytes()).unwrap();
     stream
 }

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
-use otterkeeper_tests::process::{Cluster, PATIENCE, http};
+use otterkeeper_tests::process::{Cluster, WAIT_TIMEOUT, http};
 
 /// `recover` founds a new cluster if all other members claim to be empty.
 #[tokio::test]
@@ -24,7 +24,7 @@ async fn a_loading_member_never_claims_to_be_empty() {
         cluster.kill(0);
         cluster.run(0);
         // No pause between requests, because loading is brief.
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             assert!(Instant::now() < deadline, "{route} never succeeds");
             if let Some((code, text)) = http(&server, "GET", route) {

@@ -9,7 +9,8 @@ use std::process::Command;
 
 use otterkeeper::config::SETTINGS;
 use otterkeeper_tests::process::{
-    PATIENCE, Process, Signal, binary, free_ports, http, readdress, signal, temp_folder, wait_until,
+    Process, Signal, WAIT_TIMEOUT, binary, free_ports, http, readdress, signal, temp_folder,
+    wait_until,
 };
 
 fn shipped(file: &str) -> String {
@@ -63,7 +64,7 @@ fn the_unit_starts_the_sample_configuration() {
     let args = start.replace("/etc/otterkeeper", &file(""));
     assert!(args.starts_with("/usr/bin/otterkeeper "));
     let manager = UnixDatagram::bind(file("notify")).unwrap();
-    manager.set_read_timeout(Some(PATIENCE)).unwrap();
+    manager.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let mut command = Command::new(binary());
     command
         .args(args.split(' ').skip(1))

@@ -9,8 +9,8 @@ use std::process::{Command, Output, Stdio};
 use std::thread::sleep;
 
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Signal, binary, hello, http, limit_files, metric, otterkeeper, signal, skip,
-    skip_unless_linux, temp_folder, wait_for_success, wait_until, word,
+    Cluster, Signal, WAIT_TIMEOUT, binary, hello, http, limit_files, metric, otterkeeper, signal,
+    skip, skip_unless_linux, temp_folder, wait_for_success, wait_until, word,
 };
 use rustix::io::ioctl_fionbio;
 use rustix::process::{Resource, getrlimit, setrlimit};
@@ -71,7 +71,7 @@ fn probes_are_answered_before_the_cluster_is_formed() {
     let idle = "This ZooKeeper instance is not currently serving requests\n";
     assert_eq!(word(&server.zk, "srvr"), idle);
     let mut client = TcpStream::connect(&server.zk).unwrap();
-    client.set_read_timeout(Some(PATIENCE)).unwrap();
+    client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     client.write_all(&hello(0, 30_000)).unwrap();
     let answer = client.read(&mut [0; 1]);
     assert!(!matches!(answer, Ok(1)), "there is no session to have");

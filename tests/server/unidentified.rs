@@ -8,7 +8,7 @@ use otterkeeper_client::dial;
 use otterkeeper_rig::wire::Wire;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Request, http, limit_files, metric, skip_unless_linux, wait_until, word,
+    Cluster, Request, WAIT_TIMEOUT, http, limit_files, metric, skip_unless_linux, wait_until, word,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -114,7 +114,7 @@ async fn a_storm_of_handshakes_does_not_evict_itself() {
         credentials.tls(),
     );
     let storm = join_all((0..150).map(|_| request.send_with(Some(&tls))));
-    for reply in tokio::time::timeout(PATIENCE, storm).await.unwrap() {
+    for reply in tokio::time::timeout(WAIT_TIMEOUT, storm).await.unwrap() {
         assert_eq!(reply.expect("it is served").code, 200);
     }
 }

@@ -19,7 +19,7 @@ use tokio_tungstenite::tungstenite::stream::MaybeTlsStream;
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 /// How long an answer may take.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 /// After this long without a message, no message is under way.
 const QUIET: Duration = Duration::from_millis(100);
 /// The page shows this number for every time.
@@ -81,7 +81,7 @@ fn requests_may_follow_at_once_and_last_words_arrive() {
         let MaybeTlsStream::Plain(stream) = socket.get_ref() else {
             panic!("there is no TLS here");
         };
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         socket
     };
     let say = |socket: &mut Socket, text: &str| socket.send(Message::text(text)).unwrap();
@@ -272,7 +272,7 @@ impl Run {
     /// At least this many lines and those right after them, sorted by connection, because the order between
     /// two connections is open.
     fn hear(&mut self, count: usize) -> Vec<(u32, String)> {
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + WAIT_TIMEOUT;
         let mut heard = Vec::new();
         loop {
             let before = heard.len();

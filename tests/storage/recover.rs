@@ -12,7 +12,7 @@ use std::thread::sleep;
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, otterkeeper, wait_for_success, wait_until, word,
+    Cluster, WAIT_TIMEOUT, otterkeeper, wait_for_success, wait_until, word,
 };
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -167,7 +167,7 @@ async fn a_backup_makes_a_new_cluster() {
     );
     grow_from_first(&mut cluster, &addresses);
 
-    let expiry = timeout(PATIENCE, client.get("/own")).await;
+    let expiry = timeout(WAIT_TIMEOUT, client.get("/own")).await;
     let is_refused = expiry.expect("the client reaches a member").is_err();
     assert!(is_refused || client.session() != session, "it went on");
     let client = Client::connect(ConnectOptions::new(&addresses)).await;

@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::fs;
 
 use otterkeeper_tests::credentials::{Credentials, LOGIN};
-use otterkeeper_tests::process::{Cluster, PATIENCE, wait_until_async};
+use otterkeeper_tests::process::{Cluster, WAIT_TIMEOUT, wait_until_async};
 use tokio::runtime::Builder;
 use tokio::time::{sleep, timeout};
 use zookeeper_client as zk;
@@ -83,7 +83,7 @@ async fn persistent_watches(cluster: &Cluster, client: &Client) {
         ),
         (EventType::NodeDeleted, "/watched/child", None),
     ] {
-        let event = timeout(PATIENCE, recursive.changed())
+        let event = timeout(WAIT_TIMEOUT, recursive.changed())
             .await
             .expect("an event");
         assert_eq!((event.event_type, &*event.path), (kind, path));
@@ -94,7 +94,9 @@ async fn persistent_watches(cluster: &Cluster, client: &Client) {
         EventType::NodeChildrenChanged,
         EventType::NodeChildrenChanged,
     ] {
-        let event = timeout(PATIENCE, plain.changed()).await.expect("an event");
+        let event = timeout(WAIT_TIMEOUT, plain.changed())
+            .await
+            .expect("an event");
         assert_eq!((event.event_type, &*event.path), (kind, "/watched"));
     }
 }

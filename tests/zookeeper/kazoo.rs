@@ -14,7 +14,7 @@ use bytes::Bytes;
 use otterkeeper_client::recipe::barrier::{DoubleBarrier, DoubleBarrierEvent};
 use otterkeeper_client::recipe::lock::{Kind, Lock};
 use otterkeeper_client::{Client, ConnectOptions, LockEvent, Running, unique};
-use otterkeeper_tests::process::{Cluster, PATIENCE, Process};
+use otterkeeper_tests::process::{Cluster, Process, WAIT_TIMEOUT};
 use tokio::time::timeout;
 
 #[test]
@@ -118,7 +118,7 @@ impl Kazoo {
 /// How long to wait for a lock: patiently if it should be granted, briefly to see that it is not.
 const fn time_for(is_granted: bool) -> Duration {
     match is_granted {
-        true => PATIENCE,
+        true => WAIT_TIMEOUT,
         false => Duration::from_millis(500),
     }
 }
@@ -166,7 +166,7 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         (reader, "ReadLock", true),
         (reader, "WriteLock", false),
     ] {
-        let lock = acquired(&client, kind, "/lock", PATIENCE)
+        let lock = acquired(&client, kind, "/lock", WAIT_TIMEOUT)
             .await
             .expect("it is free");
         let both = kazoo.acquires(recipe, "/lock", time_for(shared));
@@ -186,7 +186,7 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         ("WriteLock", reader, false),
     ] {
         assert!(
-            kazoo.acquires(recipe, "/lock", PATIENCE),
+            kazoo.acquires(recipe, "/lock", WAIT_TIMEOUT),
             "kazoo's {recipe}"
         );
         let both = acquired(&client, kind, "/lock", time_for(shared)).await;
@@ -202,10 +202,10 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         let mut party = client.start(DoubleBarrier::new("/barrier", 2, unique(), Bytes::new()));
         party.send(DoubleBarrier::enter);
         kazoo.ask("pass DoubleBarrier /barrier");
-        let entered = timeout(PATIENCE, party.next_event()).await;
+        let entered = timeout(WAIT_TIMEOUT, party.next_event()).await;
         assert_eq!(entered, Ok(Some(DoubleBarrierEvent::Entered)));
         party.send(DoubleBarrier::leave);
-        let left = timeout(PATIENCE, party.next_event()).await;
+        let left = timeout(WAIT_TIMEOUT, party.next_event()).await;
         assert_eq!(left, Ok(Some(DoubleBarrierEvent::Left)));
         assert_eq!(kazoo.answer(), "left");
     }

@@ -176,8 +176,8 @@ async fn serve(
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
     let unusable = || unusable(&server);
-    let patience = Patience::default();
-    let (peers, store) = open_directory(&server, start, intent, &ports, &patience)?;
+    let wait_for_space = Patience::default();
+    let (peers, store) = open_directory(&server, start, intent, &ports, &wait_for_space)?;
     let Ports {
         gate,
         http,
@@ -213,11 +213,11 @@ async fn serve(
         import_once::spend(&server).await?;
         let store = match store {
             Some(store) => Ok(store),
-            None => reopen_store(&server, &peers, &patience).await,
+            None => reopen_store(&server, &peers, &wait_for_space).await,
         };
         let started = start_node(&server, &cluster, store.with_context(unusable)?, &peers);
         let (driver, node) = started.await.with_context(unusable)?;
-        patience.set(true);
+        wait_for_space.set(true);
         node.set_limits(server.limits, peers.budget().enforced_share());
         reload::follow(reloadable, &node);
         membership::watch_over(&peers, &node);
@@ -260,7 +260,7 @@ async fn serve(
         zookeeper.serve(monitor).await;
     });
 
-    drive(driver, &peers, &patience, (node, stop)).await
+    drive(driver, &peers, &wait_for_space, (node, stop)).await
 }
 
 /// Locks the data directory and starts the lifecycle. The log stays open unless an import may
@@ -270,7 +270,7 @@ fn open_directory(
     mut start: Start,
     intent: Intent,
     ports: &Ports,
-    patience: &Patience,
+    wait_for_space: &Patience,
 ) -> anyhow::Result<(Peers, Option<Store>)> {
     let clients = ports.client_address(server)?;
     start.settings.clients = server.zk_config_entry.clone().unwrap_or(clients);
@@ -281,7 +281,7 @@ fn open_directory(
             started.fill.is_none(),
             "the mirror's copy has disappeared from it"
         );
-        let store = Store::open(&server.data, &started.identity, patience)?;
+        let store = Store::open(&server.data, &started.identity, wait_for_space)?;
         Ok((data, started, store))
     };
     let (data, started, store) = open().with_context(|| unusable(server))?;
@@ -294,10 +294,17 @@ fn open_directory(
     ))
 }
 
-async fn reopen_store(server: &Setup, peers: &Peers, patience: &Patience) -> anyhow::Result<Store> {
+async fn reopen_store(
+    server: &Setup,
+    peers: &Peers,
+    wait_for_space: &Patience,
+) -> anyhow::Result<Store> {
     let (data, identity) = (server.data.clone(), peers.lifecycle().identity());
-    let patience = patience.clone();
-    background::run("load", move || Store::open(&data, &identity, &patience)).await?
+    let wait_for_space = wait_for_space.clone();
+    background::run("load", move || {
+        Store::open(&data, &identity, &wait_for_space)
+    })
+    .await?
 }
 
 fn start_audit_log(server: &Setup) -> anyhow::Result<()> {
@@ -365,7 +372,7 @@ async fn start_node(
 async fn drive(
     driver: Driver<Disk, Links>,
     peers: &Peers,
-    patience: &Patience,
+    wait_for_space: &Patience,
     (node, mut stop): (NodeHandle, StopSignals),
 ) -> anyhow::Result<()> {
     let mut driving = spawn_local(driver.run());
@@ -394,7 +401,7 @@ async fn drive(
             bail!("{message}");
         }
     };
-    patience.set(false);
+    wait_for_space.set(false);
     // Dropping the driver waits until the disk threads have written what is queued.
     driving.abort();
     let _ = driving.await;

@@ -25,7 +25,7 @@ const RUNBOOK: &str = ".rs follows it";
 /// Seconds that one block may take.
 const LIMIT: &str = "60";
 /// Seconds after which commands are interrupted that run until Ctrl-C.
-const PATIENCE: &str = "2";
+const WAIT_TIMEOUT: &str = "2";
 /// The words in a comment after such a command.
 const UNTIL_STOPPED: &str = "until Ctrl-C";
 /// What a program of the reader does: it reads what it is given, and succeeds.
@@ -264,7 +264,7 @@ impl Reader {
 fn interrupted(text: &str) -> String {
     let lines = text.lines().map(|line| match line.split_once(" # ") {
         Some((command, comment)) if comment.ends_with(UNTIL_STOPPED) => {
-            format!("timeout --signal=INT {PATIENCE} {command} || test $? = 124\n")
+            format!("timeout --signal=INT {WAIT_TIMEOUT} {command} || test $? = 124\n")
         }
         _ => format!("{line}\n"),
     });

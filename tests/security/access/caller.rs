@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use futures_util::{SinkExt, StreamExt};
 use otterkeeper_client::{Tls, dial};
-use otterkeeper_tests::process::{PATIENCE, Request, wait_until_async};
+use otterkeeper_tests::process::{Request, WAIT_TIMEOUT, wait_until_async};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
@@ -45,7 +45,7 @@ impl Caller {
         stream.flush().await.unwrap();
         let mut answer = Vec::new();
         // A server may end the connection without TLS's `close_notify`.
-        let _ = timeout(PATIENCE, stream.read_to_end(&mut answer))
+        let _ = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut answer))
             .await
             .unwrap();
         String::from_utf8_lossy(&answer).into_owned()
@@ -67,7 +67,7 @@ impl Caller {
             socket.send(request.into()).await.unwrap();
             reply.clear();
             while !reply.starts_with(r#"{"id""#) {
-                let frame = timeout(PATIENCE, socket.next()).await.unwrap();
+                let frame = timeout(WAIT_TIMEOUT, socket.next()).await.unwrap();
                 reply = frame.unwrap().unwrap().to_string();
             }
         }

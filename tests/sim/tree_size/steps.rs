@@ -22,7 +22,7 @@ use super::{DATA, MEMBERS, PART_BYTES, SERVICES, SLICE_BYTES, Service, ZNODES, p
 /// Writes of a client in each millisecond.
 const WRITES: u64 = 64;
 /// After this many milliseconds without a reply a write counts as lost.
-const PATIENCE_MS: u64 = 50;
+const TIMEOUT_MS: u64 = 50;
 
 #[test]
 fn tree_size_stops_no_step() {
@@ -137,7 +137,7 @@ impl Pair {
             self.turn();
             let now = self.cluster.now;
             let waited = now.since(*self.asked.front().unwrap_or(&now)).as_ms();
-            assert!(waited <= PATIENCE_MS, "no answer after {waited} ms");
+            assert!(waited <= TIMEOUT_MS, "no answer after {waited} ms");
         }
         self.until(|pair| pair.asked.is_empty());
         (0..2_000).for_each(|_| self.turn());

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
-use super::PATIENCE;
+use super::WAIT_TIMEOUT;
 
 /// One request, on a connection of its own.
 #[must_use]
@@ -78,7 +78,7 @@ impl Request {
     /// Sends the request and reads the reply's head. The body is left in the connection, for replies that do not end.
     pub fn open(&self) -> io::Result<(Reply, BufReader<TcpStream>)> {
         let mut stream = TcpStream::connect(&self.address)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
         stream.write_all(self.head().as_bytes())?;
         // A server that refuses the head need not read the body.
         let _ = stream.write_all(&self.body);
@@ -109,7 +109,7 @@ impl Request {
         stream.flush().await?;
         let mut reply = Vec::new();
         // A server may end the connection without TLS's `close_notify`.
-        let _ = timeout(PATIENCE, stream.read_to_end(&mut reply)).await?;
+        let _ = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut reply)).await?;
         Reply::parse(&String::from_utf8_lossy(&reply))
     }
 }

@@ -35,7 +35,7 @@ struct State {
     /// Whether each write needs room, as on a file system that never overwrites.
     copies: bool,
     /// After so many pauses the capacity has no limit; 0 for never.
-    patience: u64,
+    pauses_left: u64,
     /// Syncs of files so far, and the number of the one that fails.
     syncs: u64,
     failing_sync: Option<u64>,
@@ -71,7 +71,7 @@ impl Disk {
 
     /// Lifts the limit after a program has waited so many times for room.
     pub(super) fn make_room_after(&self, pauses: u64) {
-        self.lock().patience = pauses;
+        self.lock().pauses_left = pauses;
     }
 
     /// Lets a sync of a file fail, after this many others.
@@ -251,10 +251,10 @@ impl Files for Disk {
 
     fn pause(&self) {
         let mut state = self.lock();
-        if state.patience == 1 {
+        if state.pauses_left == 1 {
             state.space = None;
         }
-        state.patience = state.patience.saturating_sub(1);
+        state.pauses_left = state.pauses_left.saturating_sub(1);
     }
 }
 

@@ -9,7 +9,7 @@ use otterkeeper_rig::wire::{Jute, Reader, error_of, is_event, read_frame};
 
 /// Handshakes under way at a time.
 pub(super) const ABREAST: usize = 200;
-pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT_MS: u32 = 40_000;
 
 pub(super) const CREATE: i32 = 1;
@@ -62,8 +62,8 @@ impl Client {
     fn greet(address: &str, timeout_ms: u32) -> Result<Self> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
         stream.write_all(&Jute::hello(0, timeout_ms.cast_signed()).framed())?;
         Ok(Self(stream))
     }

@@ -11,7 +11,7 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 
 use super::client::{
-    ABREAST, CREATE, Client, EXISTS, GET_DATA, MULTI, PATIENCE, PERSISTENT, PING, SET_DATA, multi,
+    ABREAST, CREATE, Client, EXISTS, GET_DATA, MULTI, PERSISTENT, PING, SET_DATA, TIMEOUT, multi,
     path_length, watched,
 };
 use super::ensemble::{Ensemble, Kind};
@@ -284,7 +284,7 @@ fn large_tree(ensemble: &mut Ensemble, results: &mut Results) -> Result<()> {
     let started = Instant::now();
     ensemble.restart(follower)?;
     while let Err(error) = read() {
-        if PATIENCE < started.elapsed() {
+        if TIMEOUT < started.elapsed() {
             return Err(error.context("a member is not serving after startup"));
         }
         thread::sleep(Duration::from_millis(10));

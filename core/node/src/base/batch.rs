@@ -90,7 +90,7 @@ impl Batch {
             true => all,
             false => all.max(self.expected),
         };
-        let due = self.patience(since).min(since + limit);
+        let due = self.wait_until(since).min(since + limit);
         if (FEW..=MANY).contains(&self.expected) && self.waits(load.waiting, due <= now) {
             self.due = due;
             return false;
@@ -106,7 +106,7 @@ impl Batch {
 
     /// Until when waiting pays: for one and a half times as long as the last batch took. Clients that need longer are
     /// faster in several batches.
-    fn patience(&self, since: Time) -> Time {
+    fn wait_until(&self, since: Time) -> Time {
         match self.last.done {
             Some(done) => since.max(done) + Span(done.since(self.last.left).times(3).0 / 2),
             None => Time::NEVER,

@@ -456,7 +456,7 @@ impl<'a> View<'a> {
     #[doc(hidden)]
     #[must_use]
     pub fn expected_stall(&self) -> Span {
-        self.node.replica.raft.patience(self.now())
+        self.node.replica.raft.extra_timeout(self.now())
     }
 
     /// When this leader lets the session expire; `None` on other members.

@@ -235,7 +235,7 @@ impl Raft {
 
     /// Until when a follower refuses other candidates, if it last heard its leader at `heard`.
     pub(super) fn sticky_until(&self, heard: Time) -> Time {
-        heard + self.config.election_min + self.patience(heard)
+        heard + self.config.election_min + self.extra_timeout(heard)
     }
 
     /// Counts a vote. Any two majorities overlap, so a term has at most one leader (paper, section
@@ -412,7 +412,7 @@ impl Raft {
     pub(super) fn forget_due(&self) -> Time {
         let has_leader = self.leader().is_some() && !self.config.has(Flaw::LeaderNeverForgotten);
         if self.timer.due == Time::NEVER && has_leader {
-            self.timer.armed + self.config.election_max + self.patience(self.timer.armed)
+            self.timer.armed + self.config.election_max + self.extra_timeout(self.timer.armed)
         } else {
             Time::NEVER
         }
@@ -463,7 +463,7 @@ impl Raft {
     pub(super) fn reset_election_timer(&mut self) {
         self.timer.armed = self.now;
         self.timer.due = if self.may_vote() {
-            self.now + self.timer.timeout + self.patience(self.now)
+            self.now + self.timer.timeout + self.extra_timeout(self.now)
         } else {
             Time::NEVER
         };

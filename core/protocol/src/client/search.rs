@@ -39,11 +39,11 @@ impl Client {
     /// The time at which the client leaves a silent server: after half the session timeout, so that it can find another
     /// server before it becomes unsure.
     pub(super) fn gives_up(&self) -> Time {
-        let patience = match self.state {
+        let silence_limit = match self.state {
             State::Attached => Span(self.timeout.0 / 2),
             _ => self.config.attach_limit,
         };
-        self.heard + patience
+        self.heard + silence_limit
     }
 
     pub(super) fn pings(&self) -> Time {

@@ -19,7 +19,7 @@ use crate::storage::scrub::{self, DamagedSegment};
 use crate::telemetry::damage::Damage;
 
 /// After this time, a repair is left to the next pass.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_EVERY: Duration = Duration::from_millis(20);
 const WATCH_EVERY: Duration = Duration::from_secs(1);
 
@@ -171,5 +171,5 @@ async fn until(holds: impl Fn() -> bool) -> Option<()> {
             sleep(POLL_EVERY).await;
         }
     };
-    timeout(PATIENCE, poll).await.ok()
+    timeout(TIMEOUT, poll).await.ok()
 }

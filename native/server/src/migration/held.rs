@@ -12,7 +12,7 @@ use std::time::Instant;
 use otterkeeper_node::lifecycle::Held;
 
 use super::jute_stream::Input;
-use super::probe::PATIENCE;
+use super::probe::TIMEOUT;
 use crate::net::jute::{Decode, Write as _};
 
 const TIMEOUT_MS: i32 = 10_000;
@@ -91,7 +91,7 @@ impl Holder {
 
 impl Port {
     fn connect(&mut self) {
-        if let Ok(stream) = TcpStream::connect_timeout(&self.socket, PATIENCE) {
+        if let Ok(stream) = TcpStream::connect_timeout(&self.socket, TIMEOUT) {
             (self.connection, self.session) = Connection::open(stream).ok().unzip();
             if self.session.is_none() {
                 self.retry_at = Instant::now() + RETRY_AFTER;
@@ -120,7 +120,7 @@ impl Port {
 
 impl Connection {
     fn open(mut stream: TcpStream) -> io::Result<(Self, u64)> {
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         let mut request = Vec::new();
         request.frame(|out| {
             // The protocol's version, the last zxid, the timeout, and no session or password.

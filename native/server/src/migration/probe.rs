@@ -9,7 +9,7 @@ use crate::net::tls::QuorumConnector;
 use crate::security::{Security, StoreFile};
 
 /// How long a port may take to accept a connection, and then to answer.
-pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 /// The fields that matter are at the start of the answer.
 const ANSWER_BYTES: u64 = 16 << 10;
 
@@ -36,7 +36,7 @@ pub(super) fn resolve(address: &str) -> Vec<SocketAddr> {
 pub(super) fn probe(sockets: &[SocketAddr], asks: bool) -> State {
     let mut all_refuse = !sockets.is_empty();
     for socket in sockets {
-        match TcpStream::connect_timeout(socket, PATIENCE) {
+        match TcpStream::connect_timeout(socket, TIMEOUT) {
             Ok(stream) => return State::Open(asks.then(|| conf(stream)).flatten()),
             Err(error) => all_refuse &= error.kind() == io::ErrorKind::ConnectionRefused,
         }
@@ -89,9 +89,9 @@ impl ClientPort {
             if socket.ip().is_unspecified() {
                 socket.set_ip([127, 0, 0, 1].into());
             }
-            TcpStream::connect_timeout(&socket, PATIENCE).ok()
+            TcpStream::connect_timeout(&socket, TIMEOUT).ok()
         })?;
-        stream.set_read_timeout(Some(5 * PATIENCE)).ok()?;
+        stream.set_read_timeout(Some(5 * TIMEOUT)).ok()?;
         match &self.tls {
             Some(tls) => ask(tls.connect(stream, "localhost").ok()?, word),
             None => ask(stream, word),
@@ -137,7 +137,7 @@ fn ask(mut stream: impl Read + Write, word: &str) -> Option<String> {
 
 /// `None` if the server does not allow the word, or is not serving.
 fn conf(stream: TcpStream) -> Option<Conf> {
-    stream.set_read_timeout(Some(PATIENCE)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     let answer = ask(stream, "conf")?;
     let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
     Some(Conf {

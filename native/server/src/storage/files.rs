@@ -93,6 +93,7 @@ pub(crate) fn patiently<F: Files, T>(
 /// Whether the files of a running server wait for room as long as it takes. Clones share the answer.
 #[derive(Clone, Default)]
 #[doc(hidden)]
+#[doc(alias = "WaitForSpace")]
 pub struct Patience(Arc<AtomicBool>);
 
 impl Patience {
@@ -174,7 +175,7 @@ pub(super) fn read_around_errors(path: &Path) -> io::Result<Vec<u8>> {
 #[derive(Clone)]
 pub struct Dir {
     path: PathBuf,
-    patience: Patience,
+    wait_for_space: Patience,
 }
 
 impl Dir {
@@ -186,13 +187,13 @@ impl Dir {
         create_directory(path)?;
         Ok(Self {
             path: path.to_owned(),
-            patience: Patience::default(),
+            wait_for_space: Patience::default(),
         })
     }
 
     /// The same directory for a server that waits for room as this value says.
-    pub(crate) fn with_patience(mut self, patience: &Patience) -> Self {
-        self.patience = patience.clone();
+    pub(crate) fn waiting_for_space(mut self, wait_for_space: &Patience) -> Self {
+        self.wait_for_space = wait_for_space.clone();
         self
     }
 }
@@ -201,7 +202,7 @@ impl Files for Dir {
     type File = fs::File;
 
     fn waits_for_room(&self) -> bool {
-        self.patience.0.load(Ordering::Relaxed)
+        self.wait_for_space.0.load(Ordering::Relaxed)
     }
 
     fn list(&self) -> io::Result<Vec<String>> {

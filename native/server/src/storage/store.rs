@@ -49,10 +49,15 @@ pub fn load<T>(
 }
 
 impl Store {
-    /// Opens the directory. Once the server runs, `patience` says whether it waits for room on the disk.
-    pub fn open(data: &Path, identity: &Identity, patience: &Patience) -> anyhow::Result<Self> {
+    /// Opens the directory. Once the server runs, `wait_for_space` says whether it waits for room on the disk.
+    pub fn open(
+        data: &Path,
+        identity: &Identity,
+        wait_for_space: &Patience,
+    ) -> anyhow::Result<Self> {
         create_folders(data, &["log", "snapshots"])?;
-        let open = |name| Dir::new(&data.join(name)).map(|dir| dir.with_patience(patience));
+        let open =
+            |name| Dir::new(&data.join(name)).map(|dir| dir.waiting_for_space(wait_for_space));
         Self::of_files(open("log")?, open("snapshots")?, identity)
     }
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
-use otterkeeper_tests::process::{PATIENCE, wait_until};
+use otterkeeper_tests::process::{WAIT_TIMEOUT, wait_until};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
@@ -112,7 +112,7 @@ impl Clients {
             client.sync().await.expect("it serves");
             client.get_children("/writes").await.expect("it serves")
         };
-        let stored = runtime().block_on(async { timeout(PATIENCE, read).await });
+        let stored = runtime().block_on(async { timeout(WAIT_TIMEOUT, read).await });
         let stored = stored.expect("the cluster serves");
         missing.retain(|number| !stored.contains(&number.to_string()));
         assert!(

@@ -19,7 +19,7 @@ use crate::boards::{self, Board, Button};
 use crate::wording::client_name;
 
 /// How far a press in a scene may skip ahead: more than a session takes to expire.
-const PATIENCE: Span = Span::from_ms(8_000);
+const TIMEOUT: Span = Span::from_ms(8_000);
 
 /// A button, with one of its targets if it has any.
 pub struct Choice {
@@ -188,7 +188,7 @@ impl Model {
             [SimAction::ResumeClient(_)] => model.stale_holder().is_none(),
             _ => false,
         };
-        let end = self.run.now() + PATIENCE;
+        let end = self.run.now() + TIMEOUT;
         while is_early(self) && self.run.now() < end && self.run.step() {}
     }
 

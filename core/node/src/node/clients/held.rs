@@ -18,7 +18,7 @@ use crate::service::command::{LogCommand, WriteRequest};
 use crate::wire;
 
 /// A server that has not been identified after this time counts as unknown.
-const PATIENCE: Span = Span::from_ms(15_000);
+const TIMEOUT: Span = Span::from_ms(15_000);
 
 /// The held writes of all connections, and the servers to be identified.
 #[derive(Clone, Default)]
@@ -109,7 +109,7 @@ impl HeldWrites {
             number,
             member,
             absent,
-            until: now + PATIENCE,
+            until: now + TIMEOUT,
         };
         self.questions.insert(self.asked, question);
         self.asked

@@ -12,7 +12,7 @@ const FREE_TERMS: u32 = 2;
 /// How long a disk counts as slow after a slow write.
 const SLOW_FOR: Span = Span::from_ms(20_000);
 /// How much longer members wait for each other while they copy, hash and snapshot a very long entry.
-const PATIENCE: Span = Span::from_ms(1_000);
+const EXTRA_TIMEOUT: Span = Span::from_ms(1_000);
 
 #[derive(Clone)]
 pub(in crate::raft) struct BackOff {
@@ -25,7 +25,7 @@ pub(in crate::raft) struct BackOff {
     /// Until when members may be busy with a very long entry.
     busy_until: Time,
     /// How much longer they wait for each other until then.
-    patience: Span,
+    extra_timeout: Span,
 }
 
 impl BackOff {
@@ -35,7 +35,7 @@ impl BackOff {
             slow_until: Time(0),
             outrun_since: Time::NEVER,
             busy_until: Time(0),
-            patience: PATIENCE,
+            extra_timeout: EXTRA_TIMEOUT,
         }
     }
 }
@@ -85,7 +85,7 @@ impl Raft {
     /// Members will need up to this long to apply an entry.
     pub(crate) fn expect_slow_apply(&mut self, now: Time, duration: Span) {
         self.expect_long_entry(now);
-        self.back_off.patience = self.back_off.patience.max(duration);
+        self.back_off.extra_timeout = self.back_off.extra_timeout.max(duration);
         self.back_off.busy_until = self.back_off.busy_until.max(self.now + duration);
         let usual = self.timer.armed + self.timer.timeout;
         if self.timer.due > usual {
@@ -96,21 +96,21 @@ impl Raft {
     /// Members will be busy with an entry of this size. That also extends the election timeout that is running.
     pub(in crate::raft) fn expect_stalls(&mut self, bytes: u64) {
         if self.now >= self.back_off.busy_until {
-            self.back_off.patience = PATIENCE;
+            self.back_off.extra_timeout = EXTRA_TIMEOUT;
         }
         let until = self.now + self.config.transfer_time(bytes);
         self.back_off.busy_until = self.back_off.busy_until.max(until);
         // Not twice, and not a timeout that was cut short because the leader's link broke.
         let is_whole = self.timer.due == self.timer.armed + self.timer.timeout;
         if is_whole && self.leader().is_some() {
-            self.timer.due += PATIENCE;
+            self.timer.due += EXTRA_TIMEOUT;
         }
     }
 
     /// What is added to the time for which a peer may be silent, if it was last heard at `heard`.
-    pub(crate) fn patience(&self, heard: Time) -> Span {
+    pub(crate) fn extra_timeout(&self, heard: Time) -> Span {
         if heard < self.back_off.busy_until {
-            self.back_off.patience
+            self.back_off.extra_timeout
         } else {
             Span(0)
         }
@@ -118,7 +118,7 @@ impl Raft {
 
     /// When a peer counts as silent, if it was last heard at `heard`.
     pub(in crate::raft) fn silent_at(&self, heard: Time) -> Time {
-        heard + self.config.election_max + self.patience(heard)
+        heard + self.config.election_max + self.extra_timeout(heard)
     }
 
     /// Notes when the cluster starts to commit without this node's disk.

@@ -50,7 +50,7 @@ impl Raft {
     pub(in crate::raft) fn silent_from(&self, leadership: &Leadership) -> Time {
         let of = leadership.reached((self.config.id, Time::NEVER), |peer| peer.answered);
         let answered = self.quorum().reached(of);
-        answered + self.config.election_max + self.patience(answered)
+        answered + self.config.election_max + self.extra_timeout(answered)
     }
 
     /// Requests a round if a heartbeat is due.

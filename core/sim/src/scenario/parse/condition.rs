@@ -17,6 +17,7 @@ use crate::scenario::format::{packet_body, reply_text, role_name};
 use crate::sim::{CallEnd, ClientId, Packet, Property, Sim};
 
 /// The longest time that an `until` waits, in virtual time.
+#[doc(alias = "TIMEOUT")]
 pub const PATIENCE: Span = Span::from_ms(60_000);
 
 /// Whether a condition holds at this moment:

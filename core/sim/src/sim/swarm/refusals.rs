@@ -33,7 +33,7 @@ const OPERATOR: ClientId = ClientId(3);
 const ROUNDS: u64 = 6;
 const TICK: Span = Span::from_ms(100);
 /// The time for anything that must happen, even at the lowest rate limit.
-const PATIENCE: Span = Span::from_ms(120_000);
+const TIMEOUT: Span = Span::from_ms(120_000);
 /// Each member's share of memory if the tree is to be full. The reserve then has room for four
 /// ephemeral znodes.
 const TREE_BYTES: u64 = 64 << 10;
@@ -256,7 +256,7 @@ impl Run {
 
     /// Unless a quota leaves no room for claims, the workers must empty the queue.
     fn drain(&mut self, claims_fit: bool) -> Flow {
-        let until = self.sim.now() + PATIENCE;
+        let until = self.sim.now() + TIMEOUT;
         while crowds(&self.sim).any(Crowd::is_putting)
             || claims_fit
                 && !(is_current(&self.sim) && znodes(&self.sim, "/jobs/entries/").is_empty())
@@ -377,7 +377,7 @@ impl Run {
 
     /// Has the operator create or delete a znode, and tries until that is done.
     fn insist(&mut self, op: Op) -> Flow {
-        let until = self.sim.now() + PATIENCE;
+        let until = self.sim.now() + TIMEOUT;
         let is_deletion = matches!(op, Op::Delete { .. });
         while self.audit.exists(op.path()) == is_deletion {
             if self.sim.now() > until {
@@ -400,7 +400,7 @@ impl Run {
 
     /// Demands what a healthy cluster must do in time.
     fn eventually(&mut self, what: &str, holds: impl Fn(&Sim) -> bool) -> Flow {
-        self.demand(Property::MajorityCommits, PATIENCE, what, holds)
+        self.demand(Property::MajorityCommits, TIMEOUT, what, holds)
     }
 }
 

@@ -22,7 +22,7 @@ use crate::sim::{CallEnd, ClientId, LinkProfile, Property, Sim, SimAction, SimSe
 
 const TICK: Span = Span::from_ms(25);
 /// The time for anything that a healthy cluster does.
-const PATIENCE: Span = Span::from_ms(15_000);
+const TIMEOUT: Span = Span::from_ms(15_000);
 /// After this time, every member has heard what each other one has concluded.
 const TWO_REPORTS: Span = Span::from_ms(2_100);
 const LIGHT: ClientId = ClientId(1);
@@ -232,7 +232,7 @@ impl Run {
         }
         self.end_new_session()?;
         // Its removal must lift the limit without another report.
-        self.sim.reports.due = self.sim.now() + PATIENCE.times(2);
+        self.sim.reports.due = self.sim.now() + TIMEOUT.times(2);
         self.set_voters(old)?;
         self.expect(create("/more", 2_000), None)
     }
@@ -259,7 +259,7 @@ impl Run {
             self.expect(Op::set_data("/light", Some(value.clone()), -1), None)?;
         }
         // A quiet snapshot needs a whole turn, so only the full disk explains an earlier one.
-        let limit = space.map_or(PATIENCE, |_| TWO_REPORTS);
+        let limit = space.map_or(TIMEOUT, |_| TWO_REPORTS);
         self.sim.nodes().for_each(|id| self.set_space(id, space));
         let are_saved = |sim: &Sim| sim.views().all(|it| snapshot_health(it).saved > 0);
         if !self.wait(limit, are_saved)? {
@@ -316,7 +316,7 @@ impl Run {
 
     /// Demands what a healthy cluster must do in time.
     fn eventually(&mut self, what: &str, holds: impl Fn(&Sim) -> bool) -> Flow {
-        self.demand(Property::MajorityCommits, PATIENCE, what, holds)
+        self.demand(Property::MajorityCommits, TIMEOUT, what, holds)
     }
 }
 

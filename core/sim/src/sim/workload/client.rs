@@ -43,7 +43,7 @@ pub(crate) const HISTORY: u64 = 1_024;
 /// Calls that are kept of one client once they are judged for good, so that the page can still show them.
 const SHOWN: u64 = 160;
 /// How long a client waits for its session to be attached.
-const PATIENCE: Span = Span::from_ms(1_000);
+const TIMEOUT: Span = Span::from_ms(1_000);
 /// Longest pause before the next attempt to connect.
 const PAUSE: Span = Span::from_ms(100);
 
@@ -157,7 +157,7 @@ impl Client {
         let config = ClientConfig {
             shuffle: worker.is_some(),
             timeout_ms,
-            attach_limit: PATIENCE,
+            attach_limit: TIMEOUT,
             pause: PAUSE,
             pause_max: PAUSE,
             read_only,

@@ -26,8 +26,8 @@ use crate::peer::{NotAsked, Peers};
 /// Time between two looks at the cluster.
 const LOOK_EVERY: Duration = Cluster::REUSED_FOR;
 /// How long a look waits for a member that has answered lately, and for one that has not.
-const PATIENCE: Duration = Duration::from_millis(250);
-const FIRST_PATIENCE: Duration = Duration::from_secs(1);
+const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
+const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// A member whose last answer is older counts as unreachable.
 const FRESH: Duration = Duration::from_secs(3);
 /// Time between two questions to a member of an earlier version, each of which needs a connection.
@@ -279,10 +279,10 @@ impl Asked {
         let (Some(open), Some(since)) = (&mut self.open, self.since) else {
             return;
         };
-        let soon = Instant::now() + PATIENCE;
+        let soon = Instant::now() + REPLY_TIMEOUT;
         let until = match is_known {
             true => soon,
-            false => soon.max(since + FIRST_PATIENCE),
+            false => soon.max(since + FIRST_REPLY_TIMEOUT),
         };
         // A question without an answer stays open, and the next look finds what comes meanwhile.
         let Ok(answer) = timeout_at(until.into(), open).await else {

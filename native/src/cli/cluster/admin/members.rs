@@ -19,7 +19,7 @@ use crate::cli::console::print::errln;
 /// An empty server greets the members twice a second, so those that run have been noticed after this time.
 const ALL_HAVE_GREETED: Duration = Duration::from_millis(1_200);
 /// How long `add` waits for a server that is still starting, if there is no other.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
 #[derive(clap::Args)]
@@ -183,7 +183,7 @@ impl Add {
                 None => match waiting.iter().find_map(|it| obstacle(it, &waiting)) {
                     Some(why) => return Err(Failed(1, with_done(&done, why))),
                     None if !done.is_empty() => return Ok(done.join("\n")),
-                    None if begun.elapsed() < PATIENCE => sleep(ASK_EVERY).await,
+                    None if begun.elapsed() < TIMEOUT => sleep(ASK_EVERY).await,
                     None => return Err(Failed(1, self.nobody_waits(leader))),
                 },
             }

@@ -12,7 +12,7 @@ use crate::view_state::Selection;
 
 /// The length of a frame, and how long a visitor waits for the end of a step at most, in ms.
 const FRAME: f64 = 16.0;
-const PATIENCE: f64 = 40_000.0;
+const TIMEOUT: f64 = 40_000.0;
 
 #[derive(Clone)]
 enum Act {
@@ -133,7 +133,7 @@ fn act(model: &mut Model, act: Act, gap: f64, since: u64) {
             let is_open = |one: &LessonProgress| !one.is_step_done() && one.phase() != Phase::Lost;
             let mut waited = 0.0;
             while let Some(progress) = model.course.lesson.as_ref().filter(|one| is_open(one))
-                && waited < 3.0 * PATIENCE
+                && waited < 3.0 * TIMEOUT
             {
                 match progress.phase() {
                     Phase::Done => model.update(Learn::Next),
@@ -148,7 +148,7 @@ fn act(model: &mut Model, act: Act, gap: f64, since: u64) {
             // Time runs by itself once a task is done by hand, so the visitor may have seen it already.
             let journal = model.run.journal();
             let mut read = journal.partition_point(|event| event.number <= since);
-            for _ in 0..(PATIENCE / FRAME) as u32 {
+            for _ in 0..(TIMEOUT / FRAME) as u32 {
                 model.playback.playing = true;
                 model.frame(FRAME);
                 let journal = model.run.journal();
@@ -177,7 +177,7 @@ fn visit(model: &mut Model, key: &str, step: usize, (gap, is_early): (f64, bool)
         act(model, Run, gap, since);
     }
     let mut waited = 0.0;
-    while !is_done(model, step) && waited < PATIENCE {
+    while !is_done(model, step) && waited < TIMEOUT {
         model.frame(FRAME);
         waited += FRAME;
     }

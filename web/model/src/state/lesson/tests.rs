@@ -15,7 +15,7 @@ use crate::view_state::Selection;
 const WORDS: usize = 30;
 const BUTTON_WORDS: usize = 6;
 /// The longest that a lesson's task may keep a visitor waiting, in ms.
-const PATIENCE: f64 = 15_000.0;
+const TIMEOUT: f64 = 15_000.0;
 
 fn progress(model: &Model) -> &LessonProgress {
     model.course.lesson.as_ref().expect("a lesson is under way")
@@ -130,7 +130,7 @@ fn every_screen_is_short_names_who_is_there_and_comes_soon() {
                     .iter()
                     .flat_map(|words| faults(progress(model), words)),
             );
-            if PATIENCE < waited {
+            if TIMEOUT < waited {
                 wrong.push(format!("{key}: comes after {waited} ms"));
             }
             // A task that is done before its button is pressed would show its outcome twice.

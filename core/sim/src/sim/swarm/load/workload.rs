@@ -18,7 +18,7 @@ use crate::request::{Acl, CreateMode, Identity, Op, Read, ReadKind, Request, Wat
 use crate::sim::{Property, SimAction, place_of};
 
 /// The time in which every job is done.
-const PATIENCE: Span = Span::from_ms(30_000);
+const WAIT_TIMEOUT: Span = Span::from_ms(30_000);
 /// The time in which a small write is done, whatever other clients do.
 const PROMPTLY: Span = Span::from_ms(200);
 /// The time in which a large request is served although others hold its memory and do nothing.
@@ -185,7 +185,7 @@ impl Load {
     fn ask(&mut self, client: usize, requests: impl IntoIterator<Item = Request>) -> Flow {
         self.clients[client].send(requests);
         let is_done = |load: &Self| load.clients[client].is_done();
-        self.within(PATIENCE, "a client has all its replies", is_done)
+        self.within(WAIT_TIMEOUT, "a client has all its replies", is_done)
     }
 
     /// Connects clients, and waits until they have sessions.
@@ -219,7 +219,7 @@ impl Load {
         self.ask(lister, repeat_n(read(ReadKind::Children, "/a", true), 10))?;
         self.ask(main, [Request::Close])?;
         let is_told = |load: &Self| load.clients[lister].events == 1;
-        self.within(PATIENCE, "the watch of a long list fires", is_told)
+        self.within(WAIT_TIMEOUT, "the watch of a long list fires", is_told)
     }
 
     fn clean_up(&mut self, main: usize) -> Flow {
@@ -233,7 +233,7 @@ impl Load {
             let mut trees = load.sim.views().map(|view| view.machine().tree());
             trees.all(|tree| tree.expirable_count() == 0)
         };
-        self.within(PATIENCE, "empty containers are removed", are_gone)
+        self.within(WAIT_TIMEOUT, "empty containers are removed", are_gone)
     }
 
     fn herd(&mut self, main: usize, at: NodeId) -> Flow {
@@ -281,7 +281,7 @@ impl Load {
         self.repeat(main, set(&path, 0), Span::from_ms(10));
         let is_cut_off = |load: &Self| !load.clients[deaf].is_connected;
         self.within(
-            PATIENCE,
+            WAIT_TIMEOUT,
             "a watcher that reads nothing is cut off",
             is_cut_off,
         )?;
