@@ -49,9 +49,9 @@ fn silent_connections_give_up_their_files() {
     let mut cluster = Cluster::start(3);
     limit_files(cluster.process(0), 256);
     let (zk, web) = (cluster.member(0).zk.clone(), cluster.member(0).http.clone());
-    let crowd = silent(&web, 400);
+    let clients = silent(&web, 400);
     assert_eq!(http(&web, "GET", "/healthz").map(|it| it.0), Some(200));
-    assert!(is_closed(&crowd[0]));
+    assert!(is_closed(&clients[0]));
     assert_eq!(word(&zk, "ruok"), "imok");
     let _session = Wire::session(&zk, 30_000);
     cluster.kill(1);

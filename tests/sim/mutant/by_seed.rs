@@ -12,7 +12,7 @@ use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::FailingRun;
 use otterkeeper_core::sim::Property;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
-use otterkeeper_sim::sim::swarm::internal::OrdealKind::{Crowd, Disaster, Fault, Upgrade};
+use otterkeeper_sim::sim::swarm::internal::OrdealKind::{Disaster, Fault, Upgrade, WorkerPool};
 use otterkeeper_sim::sim::swarm::internal::{
     Episode, Lasting, OrdealKind, Part, Scarcity, Workload, simulate_part,
 };
@@ -91,7 +91,7 @@ const IN_AN_ORDEAL: Hunts<OrdealKind> = &[
     (Flaw::RestoreRepeatsZxids, Disaster, Property::NoSessionOutlivesHistory),
     (Flaw::ReplacesLiveMember, Disaster, Property::AutoJoinIsSafe),
     (Flaw::RemovalForgotten, Disaster, Property::AutoJoinIsSafe),
-    (Flaw::WritesOutrunReplies, Crowd, Property::OneHolder),
+    (Flaw::WritesOutrunReplies, WorkerPool, Property::OneHolder),
 ];
 
 #[rustfmt::skip] // One line a bug.

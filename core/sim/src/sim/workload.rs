@@ -4,9 +4,9 @@
 
 pub(super) mod client;
 pub(super) mod contender;
-pub(super) mod crowd;
 mod service;
 pub(super) mod store;
+pub(super) mod worker_pool;
 
 use alloc::collections::VecDeque;
 use alloc::format;

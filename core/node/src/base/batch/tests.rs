@@ -108,7 +108,7 @@ fn clients_that_wait_for_no_reply_are_rarely_delayed() {
 }
 
 #[test]
-fn a_write_long_after_a_crowd_does_not_wait() {
+fn a_write_long_after_a_burst_does_not_wait() {
     let mut batch = Batch::new();
     let mut leaves = |waiting, now| {
         let under_way = 0;

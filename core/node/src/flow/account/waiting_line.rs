@@ -16,7 +16,7 @@ pub(super) struct WaitingLine {
     last_arrival: u64,
     weight: usize,
     /// The oldest and the newest waiter alternate. Nobody starves, and a newcomer does not wait
-    /// for a whole crowd.
+    /// for all that wait.
     calls_newest: bool,
     moved_at: Time,
 }
@@ -39,7 +39,7 @@ impl WaitingLine {
         bytes.min(self.limit / 8 * 3)
     }
 
-    /// Work must leave as much room as it takes, so that a crowd leaves room for smaller work.
+    /// Work must leave as much room as it takes, so that large work leaves room for smaller work.
     const fn fits(&self, weight: usize, used: usize) -> bool {
         used.saturating_add(2 * weight) <= self.limit
     }

@@ -2,13 +2,13 @@
 //! and die. The guarantees then have deadlines.
 
 mod auto_join;
-mod crowd;
 mod disaster;
 mod failed_repair;
 mod lasting;
 #[cfg(test)]
 mod tests;
 mod trouble;
+mod worker_pool;
 
 use alloc::format;
 use alloc::string::String;
@@ -54,7 +54,7 @@ pub enum OrdealKind {
     /// The cluster is restored or recovered, and then loses disks.
     Disaster,
     /// Many recipes share a session whose connection breaks.
-    Crowd,
+    WorkerPool,
     /// A member cannot store the snapshots that would repair its files.
     FailedRepair,
     Fault(Lasting),
@@ -132,9 +132,9 @@ impl<'a> Ordeal<'a> {
             return self.lose_disks();
         }
         // Small limits would close the connection of so many recipes.
-        if self.sim.settings().has_server_options() && self.draws(OrdealKind::Crowd, 200) {
-            *plan += ", then a crowd of recipes";
-            return self.disturb_crowd();
+        if self.sim.settings().has_server_options() && self.draws(OrdealKind::WorkerPool, 200) {
+            *plan += ", then a pool of recipes";
+            return self.disturb_pool();
         }
         if let Some(trouble) = self.draw_trouble() {
             *plan += &format!(", then {trouble:?}");

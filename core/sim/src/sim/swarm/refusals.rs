@@ -25,7 +25,7 @@ use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
 use crate::request::{CreateMode, Error, Op, Request};
 use crate::sim::verify::oracle::{Complaint, Verdict};
-use crate::sim::workload::crowd::{Crowd, JOBS, RESULTS, Shape};
+use crate::sim::workload::worker_pool::{JOBS, RESULTS, Shape, WorkerPool};
 use crate::sim::{CallEnd, ClientId, Property, Sim, SimAction, SimSettings};
 
 const APPLICATIONS: [ClientId; 2] = [ClientId(1), ClientId(2)];
@@ -139,8 +139,8 @@ impl Run {
                 workers: self.rng.between(1, 6),
                 producers: &[JOBS, RESULTS],
             };
-            let crowd = Crowd::new(&shape, self.sim.flaw);
-            self.sim.clients.get_mut(&client).ok_or(Over)?.crowd = Some(Box::new(crowd));
+            let pool = WorkerPool::new(&shape, self.sim.flaw);
+            self.sim.clients.get_mut(&client).ok_or(Over)?.pool = Some(Box::new(pool));
             // The rate limit is per identity, and a simulated client has no IP address.
             let (scheme, proof) = ("digest".into(), format!("{}:secret", client.0).into());
             let request = Request::Auth { scheme, proof };
@@ -176,7 +176,7 @@ impl Run {
     /// One application ends its jobs without knowing what the operator and the other one have done.
     fn round(&mut self) -> Flow {
         for client in APPLICATIONS {
-            self.direct(client, Crowd::start);
+            self.direct(client, WorkerPool::start);
             self.put(client);
             self.command(client, other_recipes());
         }
@@ -192,7 +192,7 @@ impl Run {
         self.let_go(absent);
         self.operate();
         let contender = self.rng.next_u64();
-        self.direct(present, |crowd| crowd.requeue(contender));
+        self.direct(present, |pool| pool.requeue(contender));
         self.pause(500)?;
         self.put(present);
         // Some cuts outlast the session.
@@ -257,7 +257,7 @@ impl Run {
     /// Unless a quota leaves no room for claims, the workers must empty the queue.
     fn drain(&mut self, claims_fit: bool) -> Flow {
         let until = self.sim.now() + TIMEOUT;
-        while crowds(&self.sim).any(Crowd::is_putting)
+        while pools(&self.sim).any(WorkerPool::is_putting)
             || claims_fit
                 && !(is_current(&self.sim) && znodes(&self.sim, "/jobs/entries/").is_empty())
         {
@@ -267,7 +267,7 @@ impl Run {
                 return self.fail(Property::MajorityCommits, "the queue is not drained".into());
             }
             for client in APPLICATIONS {
-                self.direct(client, Crowd::start);
+                self.direct(client, WorkerPool::start);
                 self.direct(client, |it| it.let_go(|| JobVerdict::Finish));
             }
             self.pass(TICK.times(5))?;
@@ -278,7 +278,7 @@ impl Run {
     /// Once all recipes have ended, none may own a znode, although their sessions live.
     fn end_recipes(&mut self) -> Flow {
         for client in APPLICATIONS {
-            self.direct(client, Crowd::end);
+            self.direct(client, WorkerPool::end);
             self.command(client, releases());
         }
         self.leave_barrier()?;
@@ -291,7 +291,7 @@ impl Run {
         };
         self.eventually("all recipes end", |sim| {
             let mut clients = APPLICATIONS.into_iter();
-            crowds(sim).all(Crowd::has_ended)
+            pools(sim).all(WorkerPool::has_ended)
                 && clients.all(|it| is_idle(sim, it) && sim.standings(it).all(has_ended))
                 && is_current(sim)
         })?;
@@ -333,27 +333,27 @@ impl Run {
         let results: Vec<Bytes> = values("/results/entries/").collect();
         let mut accounted_for = self.deleted.clone();
         accounted_for.extend(values("/jobs/entries/").chain(results.clone()));
-        accounted_for.extend(crowds(&self.sim).flat_map(|it| it.settled.clone()));
-        let missing = crowds(&self.sim)
+        accounted_for.extend(pools(&self.sim).flat_map(|it| it.settled.clone()));
+        let missing = pools(&self.sim)
             .flat_map(|it| &it.stored)
             .find(|(_, value)| !accounted_for.contains(value));
         if let Some((queue, value)) = missing {
             let text = format!("{value:?} has vanished from {queue}, and nobody has finished it");
             return self.fail(Property::NoLostWrite, text);
         }
-        // A value starts with the ID of its crowd.
-        let mut by_crowd = results;
-        by_crowd.sort_by_key(|value| value.first().copied());
-        if by_crowd.is_sorted_by(|one, next| one < next) {
+        // A value starts with the ID of its worker pool.
+        let mut by_pool = results;
+        by_pool.sort_by_key(|value| value.first().copied());
+        if by_pool.is_sorted_by(|one, next| one < next) {
             return Ok(());
         }
-        let text = format!("a producer's values are repeated or out of order: {by_crowd:?}");
+        let text = format!("a producer's values are repeated or out of order: {by_pool:?}");
         self.fail(Property::ExactlyOnce, text)
     }
 
     fn check_errors(&mut self, has_room: bool) -> Flow {
         let is_wrong = |error: &Error| has_room || *error != Error::QuotaExceeded;
-        let error = crowds(&self.sim)
+        let error = pools(&self.sim)
             .flat_map(|it| it.errors.clone())
             .find(is_wrong);
         let text = match (&self.throttled, error) {
@@ -364,9 +364,9 @@ impl Run {
         self.fail(Property::Answers, text)
     }
 
-    fn direct(&mut self, client: ClientId, act: impl FnOnce(&mut Crowd) -> Verdict) {
+    fn direct(&mut self, client: ClientId, act: impl FnOnce(&mut WorkerPool) -> Verdict) {
         self.sim
-            .with_client(client, |client, context| client.direct_crowd(context, act));
+            .with_client(client, |client, context| client.direct_pool(context, act));
     }
 
     fn command(&mut self, client: ClientId, commands: Vec<RecipeCommand>) {
@@ -443,7 +443,7 @@ impl Phase for Run {
     }
 }
 
-/// Starts the recipes that a crowd lacks.
+/// Starts the recipes that a worker pool lacks.
 fn other_recipes() -> Vec<RecipeCommand> {
     let path = String::from;
     let values = vec![(path("limit"), Some(path("1")))];
@@ -503,10 +503,10 @@ fn releases() -> Vec<RecipeCommand> {
     ]
 }
 
-fn crowds(sim: &Sim) -> impl Iterator<Item = &Crowd> {
+fn pools(sim: &Sim) -> impl Iterator<Item = &WorkerPool> {
     sim.clients
         .values()
-        .filter_map(|it| Some(it.crowd.as_ref()?.get()))
+        .filter_map(|it| Some(it.pool.as_ref()?.get()))
 }
 
 fn is_idle(sim: &Sim, client: ClientId) -> bool {
@@ -552,9 +552,9 @@ mod tests {
         let mut run = Run::new(Sim::launch(settings, 1), Rng::new(1));
         assert!(run.open_clients().and_then(|()| prepare(&mut run)).is_ok());
         run.direct(APPLICATIONS[0], |it| it.put(20));
-        let have_ended = |sim: &Sim| !crowds(sim).any(Crowd::is_putting);
+        let have_ended = |sim: &Sim| !pools(sim).any(WorkerPool::is_putting);
         assert!(run.eventually("the puts end", have_ended).is_ok());
-        crowds(&run.sim).map(|it| it.stored.len()).sum::<usize>() == 40
+        pools(&run.sim).map(|it| it.stored.len()).sum::<usize>() == 40
     }
 
     #[test]

@@ -20,7 +20,7 @@ use self::application::Application;
 use self::interventions::Intent;
 use self::persistent::PersistentWatches;
 use self::watches::Watches;
-use super::crowd::{Crowd, HostedCrowd};
+use super::worker_pool::{HostedPool, WorkerPool};
 use super::{Next, Worker};
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::rng::Rng;
@@ -132,7 +132,7 @@ pub(crate) struct Client {
     recipe_calls: Vec<u64>,
     flaw: Option<Flaw>,
     application: Application,
-    pub(crate) crowd: Option<Box<dyn HostedCrowd>>,
+    pub(crate) pool: Option<Box<dyn HostedPool>>,
     /// What has arrived since the process was paused. `None` while the process runs.
     paused: Option<VecDeque<PacketBody>>,
     /// Whether the process was paused since it opened its connection.
@@ -200,7 +200,7 @@ impl Client {
             recipe_calls: Vec::new(),
             flaw,
             application: Application::default(),
-            crowd: None,
+            pool: None,
             paused: None,
             was_frozen: false,
             intends: Vec::new(),
@@ -449,7 +449,7 @@ impl Client {
                         let mut wanted = RecipeOutput::default();
                         self.recipes.handle(&event, &mut wanted);
                         self.carry_out(context, wanted, &mut inputs);
-                        self.with_crowd(|crowd| crowd.handle(&event), &mut inputs)?;
+                        self.with_pool(|pool| pool.handle(&event), &mut inputs)?;
                     }
                 }
             }
@@ -477,31 +477,31 @@ impl Client {
         context.events.extend(events);
     }
 
-    /// Has the client's crowd of recipes do something.
-    pub(crate) fn direct_crowd(
+    /// Has the client's worker pool of recipes do something.
+    pub(crate) fn direct_pool(
         &mut self,
         context: &mut ClientContext<'_>,
-        act: impl FnOnce(&mut Crowd) -> Verdict,
+        act: impl FnOnce(&mut WorkerPool) -> Verdict,
     ) -> Verdict {
         let mut inputs = VecDeque::new();
-        self.with_crowd(|crowd| act(crowd.get_mut()), &mut inputs)?;
+        self.with_pool(|pool| act(pool.get_mut()), &mut inputs)?;
         self.inputs(context, inputs)
     }
 
-    fn with_crowd(
+    fn with_pool(
         &mut self,
-        act: impl FnOnce(&mut dyn HostedCrowd) -> Verdict,
+        act: impl FnOnce(&mut dyn HostedPool) -> Verdict,
         inputs: &mut VecDeque<Input>,
     ) -> Verdict {
-        let Some(mut crowd) = self.crowd.take() else {
+        let Some(mut pool) = self.pool.take() else {
             return Ok(());
         };
-        let verdict = act(&mut *crowd);
-        crowd.send_requests(&mut |request| {
+        let verdict = act(&mut *pool);
+        pool.send_requests(&mut |request| {
             inputs.push_back(self.new_recipe_call(request));
             self.last_call
         });
-        self.crowd = Some(crowd);
+        self.pool = Some(pool);
         verdict
     }
 

@@ -46,7 +46,7 @@ pub enum Workload {
     /// All disks stall for longer than a lease while a deep pipeline waits, and another client
     /// reads nothing.
     Pipelines,
-    /// A herd reads a large value promptly, and then a crowd asks for it and reads nothing.
+    /// A herd reads a large value promptly, and then a worker pool asks for it and reads nothing.
     StalledReaders,
     /// TTL znodes and containers are created at a high rate.
     Churn,
@@ -54,7 +54,7 @@ pub enum Workload {
     LongRequest,
     /// A herd reads a large value or a list of long names over a link that needs many seconds.
     SlowLink,
-    /// A crowd stops in the middle of large requests, beside a client that sends one slowly.
+    /// A worker pool stops in the middle of large requests, beside a client that sends one slowly.
     StalledWriters,
     /// A stranger starts a long request, and a client asks for more than the budget holds.
     Oversized,
@@ -190,18 +190,18 @@ impl Load {
 
     /// Connects clients, and waits until they have sessions.
     fn open_many(&mut self, clients: u64, at: NodeId) -> Result<Vec<usize>, Over> {
-        let crowd: Vec<usize> = (0..clients).map(|_| self.open(at)).collect();
-        crowd.iter().try_for_each(|it| self.ask(*it, []))?;
-        Ok(crowd)
+        let pool: Vec<usize> = (0..clients).map(|_| self.open(at)).collect();
+        pool.iter().try_for_each(|it| self.ask(*it, []))?;
+        Ok(pool)
     }
 
     /// Has this many new clients pipeline the same requests at the same moment.
     fn ask_together(&mut self, clients: u64, at: NodeId, requests: &[Request]) -> Flow {
-        let crowd = self.open_many(clients, at)?;
-        for client in &crowd {
+        let pool = self.open_many(clients, at)?;
+        for client in &pool {
             self.clients[*client].send(requests.iter().cloned());
         }
-        crowd.iter().try_for_each(|it| self.ask(*it, []))
+        pool.iter().try_for_each(|it| self.ask(*it, []))
     }
 
     fn large_writes(&mut self, main: usize, at: NodeId) -> Flow {
@@ -357,12 +357,12 @@ impl Load {
         let get = read(ReadKind::Data, "/a", self.rng.chance(500));
         let clients = self.rng.between(60, 100);
         let bystander = self.open_many(1, at)?[0];
-        let crowd = self.open_many(clients, at)?;
-        for client in &crowd {
+        let pool = self.open_many(clients, at)?;
+        for client in &pool {
             self.clients[*client].send([get.clone()]);
         }
-        crowd.iter().try_for_each(|it| self.ask(*it, []))?;
-        for client in &crowd {
+        pool.iter().try_for_each(|it| self.ask(*it, []))?;
+        for client in &pool {
             self.clients[*client].speed = 0;
             self.clients[*client].send(repeat_n(get.clone(), 8));
         }
@@ -373,12 +373,12 @@ impl Load {
         self.within(PROMPTLY, "a write passes stalled readers", is_done)?;
         let is_done = |load: &Self| load.clients[bystander].is_done();
         self.within(PROMPTLY, "a large read passes stalled readers", is_done)?;
-        // It joins the line after the whole crowd.
+        // It joins the line after the whole worker pool.
         self.pass(Span::from_ms(500))?;
         self.clients[main].send([get]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.within(A_FEW_SECONDS, "stalled readers make room", is_done)?;
-        let is_closed = |load: &Self| crowd.iter().any(|it| !load.clients[*it].is_connected);
+        let is_closed = |load: &Self| pool.iter().any(|it| !load.clients[*it].is_connected);
         self.within(
             Span::from_ms(1_500),
             "a stalled reader is closed",
@@ -424,8 +424,8 @@ impl Load {
         const BYTES: u64 = 1_000_000;
         self.ask(main, [persistent("/a", 0)])?;
         let clients = self.rng.between(60, 100);
-        let (crowd, writers) = (self.open_many(clients, at)?, self.open_many(2, at)?);
-        for client in &crowd {
+        let (pool, writers) = (self.open_many(clients, at)?, self.open_many(2, at)?);
+        for client in &pool {
             self.clients[*client].stalls_at = Some(scaled(BYTES) - 1);
             self.clients[*client].send([set("/a", BYTES)]);
         }

@@ -19,7 +19,7 @@ use crate::recipe::lock::Kind;
 use crate::request::{Change, Error, Op, Response};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::sim::verify::oracle::{Verdict, broken};
-use crate::sim::workload::crowd::{Crowd, LOCK, conflicts};
+use crate::sim::workload::worker_pool::{LOCK, WorkerPool, conflicts};
 use crate::sim::{CallEnd, ClientView, Property, Sim};
 use crate::wire::decode_log_command;
 
@@ -73,9 +73,9 @@ impl Audit {
             self.follow(sim, view)?;
         }
         for client in sim.clients.values() {
-            if let Some(crowd) = &client.crowd {
-                self.check_holders(&client.view(), crowd.get())?;
-                self.check_jobs(sim.now(), &client.view(), crowd.get())?;
+            if let Some(pool) = &client.pool {
+                self.check_holders(&client.view(), pool.get())?;
+                self.check_jobs(sim.now(), &client.view(), pool.get())?;
             }
         }
         Ok(())
@@ -185,8 +185,8 @@ impl Audit {
 
     /// No earlier contender of any client is in a holder's way, whether or not it knows yet that
     /// the lock is its own.
-    fn check_holders(&self, client: &ClientView, crowd: &Crowd) -> Verdict {
-        for (kind, token) in crowd.holders() {
+    fn check_holders(&self, client: &ClientView, pool: &WorkerPool) -> Verdict {
+        for (kind, token) in pool.holders() {
             let from_lock = self.znodes.range::<str, _>((Excluded(LOCK), Unbounded));
             for (path, made) in from_lock.take_while(|(path, _)| path.starts_with(LOCK)) {
                 let is_reader = path.contains("__rlock__");
@@ -209,8 +209,8 @@ impl Audit {
 
     /// Each job rests on a claim of its own session. An entry has one claim at a time, so two
     /// workers can have the same job only until one is told that its claim is gone.
-    fn check_jobs(&mut self, now: Time, client: &ClientView, crowd: &Crowd) -> Verdict {
-        for (entry, token) in crowd.claims() {
+    fn check_jobs(&mut self, now: Time, client: &ClientView, pool: &WorkerPool) -> Verdict {
+        for (entry, token) in pool.claims() {
             let id = client.id.0;
             let is_own = |claim: &&mut Claim| claim.entry == entry && claim.owner == client.session;
             let Some(claim) = self.claims.get_mut(&token).filter(is_own) else {

@@ -1,4 +1,4 @@
-//! A crowd of recipes on one session, whose connection breaks while their writes are in flight.
+//! A worker pool of recipes on one session, whose connection breaks while their writes are in flight.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -11,17 +11,17 @@ use super::{Flow, OURS, Ordeal, Over, Phase, SET_UP, TIMEOUT};
 use crate::base::time::Span;
 use crate::recipe::RecipeCommand;
 use crate::sim::verify::oracle::Verdict;
-use crate::sim::workload::crowd::{Crowd, JOBS, RESULTS, Shape};
+use crate::sim::workload::worker_pool::{JOBS, RESULTS, Shape, WorkerPool};
 use crate::sim::{ClientId, Property, Sim, SimAction};
 
-const CROWD: ClientId = OURS[0];
+const POOL: ClientId = OURS[0];
 const EMPLOYER: ClientId = OURS[1];
 const ROUNDS: u64 = 5;
 /// Dispatchers, and also producers: more than a session keeps replies.
 const MANY: usize = 40;
 
 impl Ordeal<'_> {
-    pub(super) fn disturb_crowd(&mut self) -> Flow {
+    pub(super) fn disturb_pool(&mut self) -> Flow {
         for client in OURS {
             let home = self.pick(self.voters.clone());
             self.sim.intervene(&SimAction::OpenClientWith {
@@ -32,7 +32,7 @@ impl Ordeal<'_> {
                 repeat: true,
             });
         }
-        let crowd = Crowd::new(
+        let pool = WorkerPool::new(
             &Shape {
                 id: 0,
                 dispatchers: MANY,
@@ -41,8 +41,8 @@ impl Ordeal<'_> {
             },
             self.sim.flaw,
         );
-        self.sim.clients.get_mut(&CROWD).ok_or(Over)?.crowd = Some(Box::new(crowd));
-        self.direct(Crowd::start);
+        self.sim.clients.get_mut(&POOL).ok_or(Over)?.pool = Some(Box::new(pool));
+        self.direct(WorkerPool::start);
         self.pass(Span::from_ms(2_000))?;
 
         for round in 0..ROUNDS {
@@ -65,7 +65,7 @@ impl Ordeal<'_> {
         let until = self.sim.now() + SET_UP;
         while !is_done(self.sim) {
             if self.sim.now() > until {
-                let text = "a crowd of recipes leaves jobs or puts unfinished".into();
+                let text = "a pool of recipes leaves jobs or puts unfinished".into();
                 return self.fail(Property::MajorityCommits, text);
             }
             self.direct(finish);
@@ -74,12 +74,12 @@ impl Ordeal<'_> {
         self.check_results()
     }
 
-    fn direct(&mut self, act: fn(&mut Crowd) -> Verdict) {
+    fn direct(&mut self, act: fn(&mut WorkerPool) -> Verdict) {
         self.sim
-            .with_client(CROWD, |client, context| client.direct_crowd(context, act));
+            .with_client(POOL, |client, context| client.direct_pool(context, act));
     }
 
-    /// Breaks the crowd's connection about when its claims are being committed.
+    /// Breaks the worker pool's connection about when its claims are being committed.
     fn break_connection(&mut self) -> Flow {
         let commit = self.sim.settings().link.delay_max.times(3) + self.sim.settings().disk.max;
         let wait = Span(self.rng.below(2 * commit.0 + 15_000));
@@ -88,10 +88,10 @@ impl Ordeal<'_> {
         let (fault, repair) = match (self.rng.below(4), leader) {
             (0, Some(id)) => (SimAction::Kill(id), SimAction::Restart(id)),
             (1, _) => {
-                self.sim.intervene(&SimAction::DropClient(CROWD));
+                self.sim.intervene(&SimAction::DropClient(POOL));
                 return Ok(());
             }
-            _ => (SimAction::CutClient(CROWD), SimAction::HealClient(CROWD)),
+            _ => (SimAction::CutClient(POOL), SimAction::HealClient(POOL)),
         };
         self.sim.intervene(&fault);
         // Some cuts outlast the session.
@@ -103,7 +103,7 @@ impl Ordeal<'_> {
 
     /// Each value is stored at most once, and none is missing that was reported as stored.
     fn check_results(&mut self) -> Flow {
-        let stored = crowd(self.sim).ok_or(Over)?.stored.len();
+        let stored = pool(self.sim).ok_or(Over)?.stored.len();
         let Some(values) = entries(self.sim, RESULTS) else {
             return Ok(());
         };
@@ -120,22 +120,22 @@ impl Ordeal<'_> {
 }
 
 /// Finishes the jobs that are held, and restarts whatever has failed.
-fn finish(crowd: &mut Crowd) -> Verdict {
-    crowd.let_go(|| JobVerdict::Finish)?;
-    crowd.start()
+fn finish(pool: &mut WorkerPool) -> Verdict {
+    pool.let_go(|| JobVerdict::Finish)?;
+    pool.start()
 }
 
-fn crowd(sim: &Sim) -> Option<&Crowd> {
-    Some(sim.clients.get(&CROWD)?.crowd.as_ref()?.get())
+fn pool(sim: &Sim) -> Option<&WorkerPool> {
+    Some(sim.clients.get(&POOL)?.pool.as_ref()?.get())
 }
 
 fn is_done(sim: &Sim) -> bool {
-    let is_idle = |it: &Crowd| it.jobs_done > 0 && !it.is_putting();
+    let is_idle = |it: &WorkerPool| it.jobs_done > 0 && !it.is_putting();
     let has_applied_all = sim
         .leader_view()
         .is_some_and(|it| it.applied() == sim.committed());
     has_applied_all
-        && crowd(sim).is_some_and(is_idle)
+        && pool(sim).is_some_and(is_idle)
         && entries(sim, JOBS).is_some_and(|it| it.is_empty())
 }
 

@@ -1,5 +1,5 @@
 //! Many recipes on one session, as a pool of workers in one process runs them: workers on one
-//! queue, contenders for one lock, and producers. The crowd checks that no two of them are given
+//! queue, contenders for one lock, and producers. The worker pool checks that no two of them are given
 //! the same thing.
 
 use alloc::boxed::Box;
@@ -39,9 +39,9 @@ enum Who {
     Producer(usize),
 }
 
-/// What a crowd consists of.
+/// What a worker pool consists of.
 pub(crate) struct Shape<'a> {
-    /// Tells this crowd's znodes and values from those of others.
+    /// Tells this worker pool's znodes and values from those of others.
     pub(crate) id: u8,
     pub(crate) dispatchers: usize,
     /// The workers of each dispatcher.
@@ -65,7 +65,7 @@ struct Job {
 }
 
 #[derive(Clone, Default)]
-pub(crate) struct Crowd {
+pub(crate) struct WorkerPool {
     id: u8,
     dispatchers: Vec<Dispatcher>,
     contenders: Vec<Lock>,
@@ -91,7 +91,7 @@ pub(crate) struct Crowd {
     pub(crate) errors: BTreeSet<Error>,
 }
 
-impl Crowd {
+impl WorkerPool {
     /// Makes the recipes of a client that is about to connect.
     pub(crate) fn new(shape: &Shape<'_>, flaw: Option<Flaw>) -> Self {
         let unique = |place: usize| u128::from(shape.id) << 96 | (place as u128) << 64;
@@ -321,22 +321,22 @@ impl Crowd {
     }
 }
 
-/// A client holds its crowd through this trait, so that the page, which makes none, links none.
-pub(crate) trait HostedCrowd: Send + Sync + UnwindSafe + RefUnwindSafe {
-    fn get(&self) -> &Crowd;
-    fn get_mut(&mut self) -> &mut Crowd;
+/// A client holds its worker pool through this trait, so that the page, which makes none, links none.
+pub(crate) trait HostedPool: Send + Sync + UnwindSafe + RefUnwindSafe {
+    fn get(&self) -> &WorkerPool;
+    fn get_mut(&mut self) -> &mut WorkerPool;
     fn handle(&mut self, event: &Event) -> Verdict;
     /// Passes on the requests that are yet to be sent. `send` returns the ID of the call.
     fn send_requests(&mut self, send: &mut dyn FnMut(Request) -> u64);
-    fn boxed_clone(&self) -> Box<dyn HostedCrowd>;
+    fn boxed_clone(&self) -> Box<dyn HostedPool>;
 }
 
-impl HostedCrowd for Crowd {
-    fn get(&self) -> &Crowd {
+impl HostedPool for WorkerPool {
+    fn get(&self) -> &WorkerPool {
         self
     }
 
-    fn get_mut(&mut self) -> &mut Crowd {
+    fn get_mut(&mut self) -> &mut WorkerPool {
         self
     }
 
@@ -350,12 +350,12 @@ impl HostedCrowd for Crowd {
         }
     }
 
-    fn boxed_clone(&self) -> Box<dyn HostedCrowd> {
+    fn boxed_clone(&self) -> Box<dyn HostedPool> {
         Box::new(self.clone())
     }
 }
 
-impl Clone for Box<dyn HostedCrowd> {
+impl Clone for Box<dyn HostedPool> {
     fn clone(&self) -> Self {
         self.boxed_clone()
     }
