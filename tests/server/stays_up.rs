@@ -25,7 +25,7 @@ fn logging_to(log: impl Into<Stdio>) -> Cluster {
 }
 
 /// Whether a write was refused for lack of disk space.
-fn lacks_room(output: &Output) -> bool {
+fn is_refused_for_space(output: &Output) -> bool {
     String::from_utf8_lossy(&output.stderr).contains("disks are nearly full")
 }
 
@@ -212,7 +212,7 @@ fn a_full_disk_stops_writes_and_nothing_else() {
     wait_until(
         "writes are refused",
         || run(&["create", "-s", "/more-"]),
-        lacks_room,
+        is_refused_for_space,
     );
     assert!(run(&["get", "/first"]).status.success());
     assert!(run(&["delete", "/first"]).status.success());
@@ -224,7 +224,7 @@ fn a_full_disk_stops_writes_and_nothing_else() {
 
     // Znodes take all that they may, and give it back when they are deleted.
     let last = fill(server);
-    assert!(lacks_room(&last), "{last:?}");
+    assert!(is_refused_for_space(&last), "{last:?}");
     assert!(run(&["get", "/first"]).status.success());
     assert!(run(&["deleteall", "/full"]).status.success());
     wait_for_success(&["create", "/again", "--server", server]);
@@ -259,7 +259,7 @@ fn a_member_without_room_follows() {
     wait_until(
         "writes are refused",
         || create(&["-s", "/two-of-three-"]),
-        lacks_room,
+        is_refused_for_space,
     );
     assert!(
         otterkeeper(&["get", "/one-of-three", "--server", &second])

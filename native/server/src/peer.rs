@@ -110,7 +110,7 @@ struct Peer {
     /// The peer's clock, in microseconds ahead of that of this member.
     clock: Cell<Option<i64>>,
     /// Whether the peer's disk is nearly full, as it says.
-    lacks_room: Cell<bool>,
+    is_disk_nearly_full: Cell<bool>,
     /// The peer's memory budget, from its last handshake.
     budget: Cell<Budget>,
     /// Its last report of bad data, and when that came.
@@ -294,7 +294,7 @@ impl Peer {
             advertised: RefCell::default(),
             process: RefCell::default(),
             clock: Cell::default(),
-            lacks_room: Cell::default(),
+            is_disk_nearly_full: Cell::default(),
             budget: Cell::default(),
             suspicion: Cell::default(),
             traffic: Traffic::default(),

@@ -32,7 +32,7 @@ use crate::raft::Effect;
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Verdicts {
     /// Whether this member's disk is nearly full.
-    pub lacks_room: bool,
+    pub is_disk_nearly_full: bool,
     /// Whether so many disks are nearly full that clients may only delete.
     pub only_deletes: bool,
     /// `None` if no voter enforces a memory budget.
@@ -75,10 +75,10 @@ impl Facts {
 
 impl Node {
     pub(super) fn take_disk_space(&mut self, space: DiskSpace) {
-        let lacks_room = self.facts.shortage.check(space, &self.replica);
-        self.facts.verdicts.lacks_room = lacks_room;
+        let is_disk_nearly_full = self.facts.shortage.check(space, &self.replica);
+        self.facts.verdicts.is_disk_nearly_full = is_disk_nearly_full;
         self.snapshots
-            .take_disk_space(space, lacks_room, &mut self.replica);
+            .take_disk_space(space, is_disk_nearly_full, &mut self.replica);
         self.limit_clients();
     }
 

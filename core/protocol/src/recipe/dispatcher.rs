@@ -111,7 +111,7 @@ pub struct Dispatcher {
     /// The paths of receipts that may have outlived their claims. The last one is deleted next.
     leftovers: Vec<String>,
     /// Whether a claim has found no room, so that each further one waits for another to end.
-    lacks_room: bool,
+    is_over_quota: bool,
     /// How many claims have ended whose room has not been asked for.
     freed: usize,
     /// How many more requests serve a single worker, because a batch was refused as a whole.
@@ -139,7 +139,7 @@ impl Dispatcher {
             listing: None,
             workers: Workers::default(),
             leftovers: Vec::new(),
-            lacks_room: false,
+            is_over_quota: false,
             freed: 0,
             singles: 0,
             step: Step::Ready,
@@ -179,7 +179,7 @@ impl Dispatcher {
     /// Lists the head of the queue again, because watches leave out znodes that an ACL hides. Also
     /// looks for room again, because an operator may have made some.
     pub fn refresh(&mut self) {
-        (self.listing, self.lacks_room) = (None, false);
+        (self.listing, self.is_over_quota) = (None, false);
     }
 
     /// Makes the status [`RecipeStatus::Idle`] as soon as [`Dispatcher::is_done`].

@@ -100,12 +100,12 @@ impl Logged {
     fn log_verdicts(&mut self, machine: &Machine, view: View<'_>) {
         let now = verdicts(view);
         let before = core::mem::replace(&mut self.verdicts, now.clone());
-        if now.lacks_room && !before.lacks_room {
+        if now.is_disk_nearly_full && !before.is_disk_nearly_full {
             tracing::warn!(
                 "the disk that holds {} has less free space than --disk-reserve-bytes: free up space",
                 machine.data.display()
             );
-        } else if before.lacks_room && !now.lacks_room {
+        } else if before.is_disk_nearly_full && !now.is_disk_nearly_full {
             tracing::info!("the disk has enough free space again");
         }
         if now.only_deletes && !before.only_deletes {

@@ -42,7 +42,7 @@ impl Peers {
             let mut report = PeerReport::new(*id);
             report.clock_ahead = peer.clock.get().filter(|_| peer.is_up());
             report.memory_share = self.memory_share_of(*id);
-            report.lacks_room = peer.lacks_room.get();
+            report.lacks_room = peer.is_disk_nearly_full.get();
             report.is_corrupt = suspicion.is_corrupt;
             report.rejected = suspicion.rejected.map(Index);
             report
@@ -71,7 +71,7 @@ impl Peers {
         let handle = self.lifecycle().node()?;
         Some(Pulse {
             now: handle.now(),
-            lacks_room: handle.with_view(|view| verdicts(view).lacks_room),
+            is_disk_nearly_full: handle.with_view(|view| verdicts(view).is_disk_nearly_full),
             acknowledged: self
                 .lifecycle()
                 .update(|lifecycle, _, node| Some(lifecycle.share_acknowledged(node?)))?,
@@ -81,7 +81,7 @@ impl Peers {
     /// Takes what peer `from` tells.
     pub(super) fn felt(&self, from: NodeId, pulse: &Pulse) {
         let Some(peer) = self.peer(from) else { return };
-        peer.lacks_room.set(pulse.lacks_room);
+        peer.is_disk_nearly_full.set(pulse.is_disk_nearly_full);
         if let Some(handle) = self.lifecycle().node() {
             let own = handle.now();
             peer.clock.set(Some(

@@ -39,14 +39,14 @@ impl Facts {
     /// last reported, because a lost majority is not a full disk.
     pub(super) fn is_room_short(&self, replica: &Replica) -> bool {
         let voters = || replica.raft.configuration().voters();
-        let lacks_room = |id| {
+        let is_disk_nearly_full = |id| {
             if id == replica.config.id {
-                self.verdicts.lacks_room
+                self.verdicts.is_disk_nearly_full
             } else {
                 self.peers.iter().any(|it| it.id == id && it.lacks_room)
             }
         };
-        let lacking = voters().filter(|id| lacks_room(*id)).count();
+        let lacking = voters().filter(|id| is_disk_nearly_full(*id)).count();
         lacking > 0 && 2 * lacking >= voters().count()
     }
 }

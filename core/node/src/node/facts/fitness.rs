@@ -50,9 +50,9 @@ impl Node {
     pub(in crate::node) fn unfitness(&self, id: NodeId) -> impl Iterator<Item = Unfit> + use<> {
         let facts = &self.facts;
         let is_own = id == self.replica.config.id;
-        let (is_corrupt, lacks_room) = if is_own {
+        let (is_corrupt, is_disk_nearly_full) = if is_own {
             let is_corrupt = self.snapshots.health.mismatch.is_some();
-            (is_corrupt, facts.verdicts.lacks_room)
+            (is_corrupt, facts.verdicts.is_disk_nearly_full)
         } else {
             let peer = facts.peers.iter().find(|it| it.id == id);
             peer.map_or((false, false), |it| (it.is_corrupt, it.lacks_room))
@@ -60,7 +60,7 @@ impl Node {
         let is_damaged = facts.damage.data || facts.damage.metadata;
         [
             (Unfit::CorruptMemory, is_corrupt),
-            (Unfit::FullDisk, lacks_room),
+            (Unfit::FullDisk, is_disk_nearly_full),
             (Unfit::WrongClock, self.replica.raft.has_wrong_clock(id)),
             (Unfit::DamagedFiles, is_own && is_damaged),
             (Unfit::LostDirectory, is_own && facts.damage.directory),

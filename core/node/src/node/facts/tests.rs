@@ -13,7 +13,7 @@ fn report(alone: &mut Alone, spare: i64) -> bool {
     };
     alone.pass(1_000);
     alone.step(vec![NodeInput::DiskSpace(space)]);
-    alone.node().view().verdicts().lacks_room
+    alone.node().view().verdicts().is_disk_nearly_full
 }
 
 #[test]

@@ -44,6 +44,7 @@ pub struct PeerReport {
     /// Its [`NodeInput::MemoryShare`](crate::node::NodeInput::MemoryShare).
     pub memory_share: Option<u64>,
     /// Whether its disk is nearly full.
+    #[doc(alias = "is_disk_nearly_full")]
     pub lacks_room: bool,
     /// Whether its state does not match its digest.
     pub is_corrupt: bool,

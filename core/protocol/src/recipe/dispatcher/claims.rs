@@ -39,7 +39,7 @@ impl Dispatcher {
             let request = read(ReadKind::Children, self.taken.clone(), false);
             return Some((request, Step::ListingClaims));
         };
-        if self.lacks_room {
+        if self.is_over_quota {
             // Without any claim to wait for, one worker finds out whether there is room.
             self.freed = self.freed.max(usize::from(!listing.has_claims()));
             ids.truncate(self.freed);
@@ -78,7 +78,7 @@ impl Dispatcher {
         }
         let last = requests.pop()?;
         out.requests.extend(requests);
-        self.freed -= if self.lacks_room {
+        self.freed -= if self.is_over_quota {
             ids.len()
         } else {
             self.freed
@@ -134,7 +134,7 @@ impl Dispatcher {
         // Room may have been freed already, or will be when another claim ends.
         let may_get_room = self.freed > 0 || self.listing.as_ref().is_none_or(Listing::has_claims);
         match (claims.refusal, names.first()) {
-            (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.lacks_room = true,
+            (Some((_, Error::QuotaExceeded)), _) if may_get_room => self.is_over_quota = true,
             (Some((CHECK, error)), Some(name)) => {
                 self.batch_refused(claims.ids, error, join(&self.entries, name), out);
             }

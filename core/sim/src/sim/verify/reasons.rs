@@ -102,7 +102,7 @@ impl Reasons {
             self.conns.remove(&conn);
         }
         // Its peers refuse writes on the strength of this claim.
-        if verdicts(view).lacks_room && !self.is_disk_tight {
+        if verdicts(view).is_disk_nearly_full && !self.is_disk_tight {
             return Err("claims that its disk is nearly full, although it is not".into());
         }
         Ok(())

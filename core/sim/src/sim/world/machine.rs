@@ -241,7 +241,7 @@ impl Sim {
         let mut report = PeerReport::new(peer);
         report.clock_ahead = self.clock(peer).0.checked_signed_diff(self.clock(to).0);
         report.memory_share = self.share_of(peer);
-        report.lacks_room = verdicts(view).lacks_room;
+        report.lacks_room = verdicts(view).is_disk_nearly_full;
         report.is_corrupt = snapshot_health(view).mismatch.is_some();
         let rejected = rejected_snapshot(view).filter(|(from, _)| *from == to);
         report.rejected = rejected.map(|(_, index)| index);

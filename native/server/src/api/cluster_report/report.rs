@@ -76,7 +76,7 @@ fn of_node(peers: &Peers, node: &NodeHandle, status: Summary) -> Report {
         reads: Some(totals.reads),
         writes: Some(totals.writes.all),
         syncs: Some(totals.syncs.all),
-        disk_nearly_full: Some(verdicts(view).lacks_room),
+        disk_nearly_full: Some(verdicts(view).is_disk_nearly_full),
         only_deletes: Some(verdicts(view).only_deletes),
         unfit: Some(unfitness(view).into_iter().map(unfit_name).collect()),
         status: Some(Box::new(status)),

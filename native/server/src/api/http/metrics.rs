@@ -182,7 +182,7 @@ fn process(site: &Site, metrics: &mut Metrics) {
             "gauge",
             "disk_nearly_full",
             "1 while free disk space is below --disk-reserve-bytes.",
-            verdicts.lacks_room.into(),
+            verdicts.is_disk_nearly_full.into(),
         ),
         (
             "gauge",

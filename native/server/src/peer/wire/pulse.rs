@@ -17,7 +17,7 @@ pub(in crate::peer) struct Pulse {
     /// The time of the sender.
     pub(in crate::peer) now: Time,
     /// Whether the sender's disk is nearly full.
-    pub(in crate::peer) lacks_room: bool,
+    pub(in crate::peer) is_disk_nearly_full: bool,
     /// The last committed entry that each replica has acknowledged, as far as the sender knows.
     pub(in crate::peer) acknowledged: Vec<(Mark, Index)>,
 }
@@ -26,7 +26,7 @@ impl Pulse {
     /// The time, then a mark and an index for each replica, each in eight bytes.
     pub(in crate::peer) fn encode(&self) -> Bytes {
         let no_room = (NO_ROOM, Index(1));
-        let pairs = self.lacks_room.then_some(&no_room).into_iter();
+        let pairs = self.is_disk_nearly_full.then_some(&no_room).into_iter();
         let pairs = pairs.chain(&self.acknowledged).take(PAIRS);
         let numbers = pairs.flat_map(|(mark, index)| [mark.0, index.0]);
         let numbers = core::iter::once(self.now.0).chain(numbers);
@@ -42,11 +42,11 @@ impl Pulse {
         let is_whole = rest.is_empty() && single.is_empty();
         let pair = |[mark, index]: &[u64; 2]| (Mark(*mark), Index(*index));
         let mut acknowledged: Vec<(Mark, Index)> = pairs.iter().map(pair).collect();
-        let lacks_room = acknowledged.iter().any(|(mark, _)| *mark == NO_ROOM);
+        let is_disk_nearly_full = acknowledged.iter().any(|(mark, _)| *mark == NO_ROOM);
         acknowledged.retain(|(mark, _)| *mark != NO_ROOM);
         is_whole.then_some(Self {
             now: Time(*now),
-            lacks_room,
+            is_disk_nearly_full,
             acknowledged,
         })
     }
@@ -61,14 +61,16 @@ mod tests {
         let replica = |number| (Mark(number), Index(number));
         let mut pulse = Pulse {
             now: Time(1_700_000_000_000_000),
-            lacks_room: false,
+            is_disk_nearly_full: false,
             acknowledged: (1..=9).map(replica).collect(),
         };
-        for lacks_room in [false, true] {
-            pulse.lacks_room = lacks_room;
+        for is_disk_nearly_full in [false, true] {
+            pulse.is_disk_nearly_full = is_disk_nearly_full;
             let bytes = pulse.encode();
             assert!(bytes.len() <= 125);
-            pulse.acknowledged.truncate(PAIRS - usize::from(lacks_room));
+            pulse
+                .acknowledged
+                .truncate(PAIRS - usize::from(is_disk_nearly_full));
             assert_eq!(Pulse::decode(&bytes), Some(pulse.clone()));
         }
         for bytes in [&[][..], &[1; 7], &[1; 16], &[1; 25]] {

@@ -38,13 +38,13 @@ impl Snapshots {
     pub(in crate::node) fn take_disk_space(
         &mut self,
         space: DiskSpace,
-        lacks_room: bool,
+        is_disk_nearly_full: bool,
         replica: &mut Replica,
     ) {
         self.free_bytes = space.free;
         let (raft, tree) = (&replica.raft, &replica.machine.tree);
         let shrunk = self.tree_bytes.saturating_sub(tree.counted_bytes());
-        let relieves_disk = lacks_room
+        let relieves_disk = is_disk_nearly_full
             && raft.log_bytes() + shrunk > LEAST_ON_FULL_DISK
             && self.fits_on_disk(replica);
 

@@ -213,7 +213,7 @@ fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> 
         watches: view.watches().len(),
         quotas_exceeded: quotas_exceeded(machine.tree()),
         config_writers: config_acl::writers(machine, viewer.is_admin),
-        disk_nearly_full: verdicts(view).lacks_room,
+        disk_nearly_full: verdicts(view).is_disk_nearly_full,
         only_deletes: verdicts(view).only_deletes,
         memory: Some(memory),
         supersedes: peers.lifecycle().look(|lifecycle, _| {
