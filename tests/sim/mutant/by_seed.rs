@@ -12,9 +12,9 @@ use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::FailingRun;
 use otterkeeper_core::sim::Property;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
-use otterkeeper_sim::sim::swarm::internal::OrdealKind::{Disaster, Fault, Upgrade, WorkerPool};
+use otterkeeper_sim::sim::swarm::internal::FaultPhaseKind::{Disaster, Fault, Upgrade, WorkerPool};
 use otterkeeper_sim::sim::swarm::internal::{
-    Episode, Lasting, OrdealKind, Part, Scarcity, Workload, simulate_part,
+    Episode, FaultPhaseKind, Lasting, Part, Scarcity, Workload, simulate_part,
 };
 
 use crate::sim::script;
@@ -76,7 +76,7 @@ const RARE: &[Flaw] = &[
 type Hunts<T> = &'static [(Flaw, T, Property)];
 
 #[rustfmt::skip] // One line a bug.
-const IN_AN_ORDEAL: Hunts<OrdealKind> = &[
+const IN_A_FAULT_PHASE: Hunts<FaultPhaseKind> = &[
     (Flaw::LeaderNeverForgotten, Fault(Lasting::HungAndCutOff), Property::StalledMemberLetsGo),
     (Flaw::ServesWithoutLease, Fault(Lasting::Mute), Property::OneHolder),
     (Flaw::SlowDiskForgiven, Fault(Lasting::SlowDisks), Property::SilentSessionEnds),
@@ -138,7 +138,7 @@ const IN_A_LIFECYCLE: Hunts<Episode> = &[
     (Flaw::ReplacementTakenForOldCopy, Episode::ReplacementBesideLaggard, Property::NoHalt),
     (Flaw::OldCopyAdmitted, Episode::OldImage, Property::ShortLogStopsStart),
     (Flaw::SoleVoterNotMarked, Episode::SoleVotersImage, Property::ShortLogStopsStart),
-    // Ordeals find these too. Here they prove that a life exercises the same checks.
+    // Fault phases find these too. Here they prove that a life exercises the same checks.
     (Flaw::ServesWithoutLease, Episode::Laggards, Property::OneHolder),
     (Flaw::SessionsSurviveRestore, Episode::Disaster, Property::NoSessionOutlivesHistory),
     (Flaw::ReplaysFromClientZxid, Episode::LeaderCutOff, Property::NoEventTwice),
@@ -151,7 +151,7 @@ pub(super) fn must_catch(bug: Flaw) -> bool {
         hunts.iter().any(|(listed, ..)| *listed == bug)
     }
     IN_ANY_RUN.contains(&bug)
-        || has(IN_AN_ORDEAL, bug)
+        || has(IN_A_FAULT_PHASE, bug)
         || has(UNDER_LOAD, bug)
         || has(IN_SCARCITY, bug)
         || has(AMID_REFUSALS, bug)
@@ -209,8 +209,8 @@ fn assert_caught<T: Copy>(hunts: Hunts<T>, part: fn(T) -> Part) {
 }
 
 #[test]
-fn ordeals_catch_their_bugs() {
-    assert_caught(IN_AN_ORDEAL, Part::Ordeal);
+fn fault_phases_catch_their_bugs() {
+    assert_caught(IN_A_FAULT_PHASE, Part::FaultPhase);
 }
 
 #[test]

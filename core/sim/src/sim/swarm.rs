@@ -1,6 +1,6 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the
 //! safety phase runs them under load, with some well-timed ones (`ambush`). Then everything is
-//! healed, and the cluster must work again (`heal`). Half of the seeds end with an `ordeal`, such
+//! healed, and the cluster must work again (`heal`). Half of the seeds end with a `fault_phase`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
 //! quarter follow one from empty disks on (`lifecycle`). Some run one short of memory or disk space
 //! (`scarcity`), one whose clients use the whole API (`api`), one that changes its leader or its
@@ -10,12 +10,12 @@
 mod ambush;
 mod api;
 mod arrivals;
+mod fault_phase;
 mod heal;
 #[doc(hidden)]
 pub mod internal;
 mod lifecycle;
 mod load;
-mod ordeal;
 mod phase;
 mod plan;
 mod priorities;
@@ -40,9 +40,9 @@ pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
 use otterkeeper_node::internal::InputKinds;
 
 use self::ambush::Ambush;
+use self::fault_phase::{FaultPhase, FaultPhaseKind};
 use self::heal::heal;
 use self::lifecycle::{Episode, simulate_episode};
-use self::ordeal::{Ordeal, OrdealKind};
 use self::reached::count;
 use super::hash::mix;
 use super::operator::OLD_LEVEL;
@@ -217,13 +217,13 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     gathered.reached.close(&sim);
     let forgotten = sim.forgotten();
     if failure.is_none() && options.profile != Profile::Calm {
-        // An ordeal's deadlines are for a cluster that can take its writes.
+        // A fault phase's deadlines are for a cluster that can take its writes.
         sim.raise_budgets();
         if rng.chance(500) {
-            failure = Ordeal::run(&mut sim, &mut gathered, rng, None, &mut plan);
+            failure = FaultPhase::run(&mut sim, &mut gathered, rng, None, &mut plan);
         } else if rng.chance(200) {
-            let kind = Some(OrdealKind::FailedRepair);
-            failure = Ordeal::run(&mut sim, &mut gathered, rng, kind, &mut plan);
+            let kind = Some(FaultPhaseKind::FailedRepair);
+            failure = FaultPhase::run(&mut sim, &mut gathered, rng, kind, &mut plan);
         }
     }
     let mut sent = sim.sent;

@@ -6,12 +6,12 @@ use alloc::vec::Vec;
 
 pub use otterkeeper_node::internal::InputKinds;
 
+use super::fault_phase::FaultPhase;
+pub use super::fault_phase::{FaultPhaseKind, Lasting, Trouble};
 use super::heal::heal;
 pub use super::lifecycle::Episode;
 use super::lifecycle::simulate_episode;
 pub use super::load::Workload;
-use super::ordeal::Ordeal;
-pub use super::ordeal::{Lasting, OrdealKind, Trouble};
 pub use super::scarcity::Scarcity;
 use super::{Failure, Gathered, load, mix_versions, priorities, refusals, scarcity, slow_disks};
 use crate::base::rng::Rng;
@@ -22,7 +22,7 @@ use crate::sim::{HardPaths, Sim, SimSettings};
 /// The part of a run to simulate. The seed still draws its details.
 #[derive(Clone, Copy, Debug)]
 pub enum Part {
-    Ordeal(OrdealKind),
+    FaultPhase(FaultPhaseKind),
     Load(Workload),
     Lifecycle(Episode),
     Scarcity(Scarcity),
@@ -36,7 +36,7 @@ pub enum Part {
 pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failure> {
     let unused = (&mut String::new(), &mut InputKinds::default());
     match part {
-        Part::Ordeal(kind) => simulate_ordeal(seed, kind, flaw),
+        Part::FaultPhase(kind) => simulate_fault_phase(seed, kind, flaw),
         Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
         Part::Lifecycle(episode) => simulate_episode(seed, episode, flaw).failure,
         Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
@@ -46,14 +46,14 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
     }
 }
 
-fn simulate_ordeal(seed: u64, kind: OrdealKind, flaw: Option<Flaw>) -> Option<Failure> {
+fn simulate_fault_phase(seed: u64, kind: FaultPhaseKind, flaw: Option<Flaw>) -> Option<Failure> {
     let mut rng = Rng::stream(seed, 16);
     let mut settings = SimSettings::as_shipped(if rng.chance(500) { 3 } else { 5 });
     settings.planted = flaw;
     settings.slow_replies = true;
     settings.shares = Vec::from([AMPLE_SHARE]);
     settings.workload = Some(Default::default());
-    let is_upgrade = kind == OrdealKind::Upgrade;
+    let is_upgrade = kind == FaultPhaseKind::Upgrade;
     let level = settings.level - u32::from(is_upgrade);
     settings.level = level;
     let mut sim = Sim::launch(settings, seed);
@@ -62,5 +62,5 @@ fn simulate_ordeal(seed: u64, kind: OrdealKind, flaw: Option<Flaw>) -> Option<Fa
     }
     let gathered = &mut Gathered::default();
     heal(&mut sim, gathered)
-        .or_else(|| Ordeal::run(&mut sim, gathered, rng, Some(kind), &mut String::new()))
+        .or_else(|| FaultPhase::run(&mut sim, gathered, rng, Some(kind), &mut String::new()))
 }

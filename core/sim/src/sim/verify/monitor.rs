@@ -1,4 +1,4 @@
-//! Checks the guarantees that span time, in every run and while faults last. The swarm's `ordeal` adds tighter deadlines
+//! Checks the guarantees that span time, in every run and while faults last. The swarm's `fault_phase` adds tighter deadlines
 //! for the situations that it sets up.
 
 use alloc::format;

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use otterkeeper_node::internal::Verdict as JobVerdict;
 
-use super::{Flow, OURS, Ordeal, Over, Phase, SET_UP, TIMEOUT};
+use super::{FaultPhase, Flow, OURS, Over, Phase, SET_UP, TIMEOUT};
 use crate::base::time::Span;
 use crate::recipe::RecipeCommand;
 use crate::sim::verify::oracle::Verdict;
@@ -20,7 +20,7 @@ const ROUNDS: u64 = 5;
 /// Dispatchers, and also producers: more than a session keeps replies.
 const MANY: usize = 40;
 
-impl Ordeal<'_> {
+impl FaultPhase<'_> {
     pub(super) fn disturb_pool(&mut self) -> Flow {
         for client in OURS {
             let home = self.pick(self.voters.clone());

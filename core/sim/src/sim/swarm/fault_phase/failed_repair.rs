@@ -4,13 +4,13 @@ use alloc::format;
 
 use otterkeeper_node::internal::snapshot_health;
 
-use super::{Flow, Ordeal, Over, Phase, SET_UP, WRITER};
+use super::{FaultPhase, Flow, Over, Phase, SET_UP, WRITER};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::node::{Damage, NodeInput};
 use crate::sim::{Property, Sim, SimAction};
 
-impl Ordeal<'_> {
+impl FaultPhase<'_> {
     /// The member must keep running and keep its files, and finish the repair once it can.
     pub(super) fn fail_repair(&mut self) -> Flow {
         let victim = self.pick(self.voters.clone());

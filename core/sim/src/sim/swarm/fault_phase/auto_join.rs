@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use super::{Flow, Ordeal, Over, Phase, SET_UP, TICK, is_settled, is_settled_with};
+use super::{FaultPhase, Flow, Over, Phase, SET_UP, TICK, is_settled, is_settled_with};
 use crate::base::id::{NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
 use crate::members::{Member, MemberRole};
@@ -13,7 +13,7 @@ const GUARANTEE: Property = Property::AutoJoinIsSafe;
 /// How long a member must be silent before its disk counts as lost.
 const SILENCE: Span = Span::from_ms(2_000);
 
-/// What the ordeal has done to the cluster, and the leader must respect.
+/// What the fault phase has done to the cluster, and the leader must respect.
 #[derive(Default)]
 struct Past {
     removed: Option<NodeId>,
@@ -21,7 +21,7 @@ struct Past {
     wiped_at: Time,
 }
 
-impl Ordeal<'_> {
+impl FaultPhase<'_> {
     /// Lets the empty servers join a new cluster of one, except those that the lost cluster had removed.
     pub(super) fn grow(&mut self) -> Flow {
         let is_whole = |sim: &Sim| {

@@ -1,4 +1,4 @@
-//! An ordeal must blame a cluster exactly for what it does wrong.
+//! A fault phase must blame a cluster exactly for what it does wrong.
 
 use super::*;
 use crate::config::Flaw;
@@ -14,7 +14,7 @@ fn a_throttled_lock_request_is_repeated() {
         (settings.node.pending_bytes, settings.planted) = (100, planted);
         let mut sim = Sim::launch(settings, seed);
         assert_eq!(recover(&mut sim), None);
-        let mut ordeal = Ordeal {
+        let mut fault_phase = FaultPhase {
             sim: &mut sim,
             gathered: &mut Gathered::default(),
             rng: Rng::new(seed),
@@ -23,7 +23,7 @@ fn a_throttled_lock_request_is_repeated() {
             learners: Vec::new(),
             is_stranded: false,
         };
-        let opened = ordeal.open_clients(NodeId(1), NodeId(2));
+        let opened = fault_phase.open_clients(NodeId(1), NodeId(2));
         assert!(opened.is_ok(), "{:?}", first_violation(&sim));
         let is_throttled = |end: &CallEnd| matches!(end, CallEnd::Returned { reply, .. } if reply.result == Err(Error::ThrottledOp));
         let mut calls = sim.history(OURS[0]);
@@ -41,7 +41,7 @@ fn ride_out(seed: u64, trouble: Trouble, grace: Option<Span>) -> Result<bool, St
     settings.node.outage_grace = grace.unwrap_or(settings.node.outage_grace);
     let mut sim = Sim::launch(settings, seed);
     assert_eq!(recover(&mut sim), None);
-    let mut ordeal = Ordeal {
+    let mut fault_phase = FaultPhase {
         voters: sim.nodes().collect(),
         sim: &mut sim,
         gathered: &mut Gathered::default(),
@@ -50,7 +50,7 @@ fn ride_out(seed: u64, trouble: Trouble, grace: Option<Span>) -> Result<bool, St
         learners: Vec::new(),
         is_stranded: false,
     };
-    let has_finished = ordeal.ride_out(trouble).is_ok();
+    let has_finished = fault_phase.ride_out(trouble).is_ok();
     match first_violation(&sim) {
         Some(failure) => Err(format!("{}: {}", failure.name, failure.text)),
         None => Ok(has_finished),

@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{Flow, Ordeal, Over, Phase, TICK, TIMEOUT, WAITER, WRITER};
+use super::{FaultPhase, Flow, Over, Phase, TICK, TIMEOUT, WAITER, WRITER};
 use crate::base::id::{NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::node::{NodeInput, View};
@@ -83,7 +83,7 @@ struct Reign {
     writes: u64,
 }
 
-impl Ordeal<'_> {
+impl FaultPhase<'_> {
     pub(super) fn endure(&mut self, fault: Lasting, victim: NodeId) -> Flow {
         let waiter = &self.sim.contenders[WAITER];
         let is_bystander = waiter.member().is_some_and(|id| id != victim);

@@ -4,7 +4,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{Flow, HOLDER, Ordeal, OrdealKind, Over, Phase, SET_UP, TIMEOUT};
+use super::{FaultPhase, FaultPhaseKind, Flow, HOLDER, Over, Phase, SET_UP, TIMEOUT};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::sim::workload::contender::{Library, Task};
@@ -67,12 +67,12 @@ impl Trouble {
     }
 }
 
-impl Ordeal<'_> {
-    /// Draws whether this ordeal is one of these, if the cluster has what they assume.
+impl FaultPhase<'_> {
+    /// Draws whether this fault phase is one of these, if the cluster has what they assume.
     pub(super) fn draw_trouble(&mut self) -> Option<Trouble> {
         let drawn = Trouble::ALL[self.rng.below(Trouble::ALL.len() as u64) as usize];
         let trouble = match self.wanted {
-            Some(OrdealKind::Trouble(wanted)) => wanted,
+            Some(FaultPhaseKind::Trouble(wanted)) => wanted,
             None if self.rng.chance(300) => drawn,
             _ => return None,
         };

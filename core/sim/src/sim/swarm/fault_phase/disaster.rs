@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{Flow, HOLDER, Ordeal, Over, Phase, SET_UP, TIMEOUT, WAITER, WRITER};
+use super::{FaultPhase, Flow, HOLDER, Over, Phase, SET_UP, TIMEOUT, WAITER, WRITER};
 use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
 use crate::node::Inheritance;
@@ -12,7 +12,7 @@ use crate::sim::{Property, Sim, SimAction};
 
 const GUARANTEE: Property = Property::NoSessionOutlivesHistory;
 
-impl Ordeal<'_> {
+impl FaultPhase<'_> {
     /// Takes a backup, lets the lock change hands, and restores the backup twice.
     pub(super) fn restore(&mut self) -> Flow {
         let id = self.sim.leader().ok_or(Over)?;

@@ -45,10 +45,10 @@ const HOLDER: usize = 0;
 const WAITER: usize = 1;
 const WRITER: usize = 2;
 
-/// What an ordeal does to the cluster.
+/// What a fault phase does to the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
-pub enum OrdealKind {
+pub enum FaultPhaseKind {
     /// Old members are upgraded. In the swarm, one of the other kinds follows.
     Upgrade,
     /// The cluster is restored or recovered, and then loses disks.
@@ -62,28 +62,28 @@ pub enum OrdealKind {
     Trouble(Trouble),
 }
 
-pub(super) struct Ordeal<'a> {
+pub(super) struct FaultPhase<'a> {
     sim: &'a mut Sim,
     gathered: &'a mut Gathered,
     rng: Rng,
     /// The kind to run in place of the one that is drawn.
-    wanted: Option<OrdealKind>,
+    wanted: Option<FaultPhaseKind>,
     voters: Vec<NodeId>,
     learners: Vec<NodeId>,
     /// Whether our lock's holder can reach only the victim, and keeps asking it. It then trusts its lock the longest.
     is_stranded: bool,
 }
 
-impl<'a> Ordeal<'a> {
-    /// Runs the wanted kind of ordeal, or else draws one, and adds its name to `plan`.
+impl<'a> FaultPhase<'a> {
+    /// Runs the wanted kind of fault phase, or else draws one, and adds its name to `plan`.
     pub(super) fn run(
         sim: &'a mut Sim,
         gathered: &'a mut Gathered,
         rng: Rng,
-        wanted: Option<OrdealKind>,
+        wanted: Option<FaultPhaseKind>,
         plan: &mut String,
     ) -> Option<Failure> {
-        let mut ordeal = Self {
+        let mut fault_phase = Self {
             sim,
             gathered,
             rng,
@@ -92,26 +92,26 @@ impl<'a> Ordeal<'a> {
             learners: Vec::new(),
             is_stranded: false,
         };
-        let (Ok(()) | Err(Over)) = ordeal.draw_and_run(plan);
-        first_violation(ordeal.sim)
+        let (Ok(()) | Err(Over)) = fault_phase.draw_and_run(plan);
+        first_violation(fault_phase.sim)
     }
 
     fn draw_and_run(&mut self, plan: &mut String) -> Flow {
-        // A change that waits for a lost disk is given up only after a minute, and the ordeal needs known members.
+        // A change that waits for a lost disk is given up only after a minute, and the fault phase needs known members.
         self.wait(Span::from_ms(2_000), is_settled)?
             .then_some(())
             .ok_or(Over)?;
         let members = self.sim.latest_configuration().ok_or(Over)?;
         (self.voters, self.learners) = (members.voters().collect(), members.learners().collect());
         let is_mixed = self.sim.nodes().any(|id| self.sim.is_old(id));
-        let is_disaster = self.draws(OrdealKind::Disaster, 150);
+        let is_disaster = self.draws(FaultPhaseKind::Disaster, 150);
         if is_mixed || is_disaster || self.rng.chance(500) {
             self.upgrade()?;
         }
-        if self.wanted == Some(OrdealKind::Upgrade) {
+        if self.wanted == Some(FaultPhaseKind::Upgrade) {
             return Ok(());
         }
-        if self.wanted == Some(OrdealKind::FailedRepair) {
+        if self.wanted == Some(FaultPhaseKind::FailedRepair) {
             *plan += ", then a failed repair";
             return self.fail_repair();
         }
@@ -132,7 +132,7 @@ impl<'a> Ordeal<'a> {
             return self.lose_disks();
         }
         // Small limits would close the connection of so many recipes.
-        if self.sim.settings().has_server_options() && self.draws(OrdealKind::WorkerPool, 200) {
+        if self.sim.settings().has_server_options() && self.draws(FaultPhaseKind::WorkerPool, 200) {
             *plan += ", then a pool of recipes";
             return self.disturb_pool();
         }
@@ -154,7 +154,7 @@ impl<'a> Ordeal<'a> {
         self.endure(fault, victim)
     }
 
-    fn draws(&mut self, kind: OrdealKind, per_mille: u32) -> bool {
+    fn draws(&mut self, kind: FaultPhaseKind, per_mille: u32) -> bool {
         let is_drawn = self.rng.chance(per_mille);
         self.wanted.map_or(is_drawn, |wanted| wanted == kind)
     }
@@ -180,7 +180,7 @@ impl<'a> Ordeal<'a> {
             .filter(|it| is_wide || !it.slows_all());
         let faults: Vec<Lasting> = faults.collect();
         let fault = match self.wanted {
-            Some(OrdealKind::Fault(fault)) => fault,
+            Some(FaultPhaseKind::Fault(fault)) => fault,
             _ => faults[self.rng.below(faults.len() as u64) as usize],
         };
         let mut followers = self.voters.clone();
@@ -206,7 +206,7 @@ impl<'a> Ordeal<'a> {
         )
     }
 
-    /// Asks for the members that this ordeal has noted, and waits until they are in force.
+    /// Asks for the members that this fault phase has noted, and waits until they are in force.
     fn set_members(&mut self) -> Flow {
         let mut voters = self.voters.clone();
         let mut learners = self.learners.clone();
@@ -328,7 +328,7 @@ impl<'a> Ordeal<'a> {
     }
 }
 
-impl Phase for Ordeal<'_> {
+impl Phase for FaultPhase<'_> {
     type State = Sim;
 
     fn state(&self) -> &Sim {
