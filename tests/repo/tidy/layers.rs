@@ -49,7 +49,7 @@ const ROOMS: &[(&str, &str)] = &[
     // Whole clusters in virtual time. They see a node through step, read and view, and what goes over the wire.
     ("sim", "base config request members raft::halt raft::message raft::note raft::view service::command wire flow node store client recipe trace internal"),
     ("sim::swarm::lifecycle", "base config request members service wire flow node lifecycle internal sim"),
-    ("sim::swarm::scarcity", "base config request node lifecycle internal sim"),
+    ("sim::swarm::exhaustion", "base config request node lifecycle internal sim"),
     ("scenario", "base config request members raft::message raft::note raft::view service::command wire node client recipe trace sim"),
     // What a page shows of any cluster, and how a simulated or a recorded one gives it.
     ("cluster_view", "base request raft::message raft::note raft::view service::tree node recipe sim"),

@@ -14,7 +14,7 @@ use otterkeeper_core::sim::Property;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
 use otterkeeper_sim::sim::swarm::internal::FaultPhaseKind::{Disaster, Fault, Upgrade, WorkerPool};
 use otterkeeper_sim::sim::swarm::internal::{
-    Episode, FaultPhaseKind, Lasting, Part, Scarcity, Workload, simulate_part,
+    Episode, Exhaustion, FaultPhaseKind, Lasting, Part, Workload, simulate_part,
 };
 
 use crate::sim::script;
@@ -109,10 +109,10 @@ const UNDER_LOAD: Hunts<Workload> = &[
 ];
 
 #[rustfmt::skip] // One line a bug.
-const IN_SCARCITY: Hunts<Scarcity> = &[
-    (Flaw::SmallSnapshotCrawls, Scarcity::SlowSnapshot, Property::LoadHarmsNoOne),
-    (Flaw::UnfitSuccessorChosen, Scarcity::FullDisks, Property::MajorityCommits),
-    (Flaw::SmallVoterAdmitted, Scarcity::SmallVoter, Property::MajorityCommits),
+const IN_EXHAUSTION: Hunts<Exhaustion> = &[
+    (Flaw::SmallSnapshotCrawls, Exhaustion::SlowSnapshot, Property::LoadHarmsNoOne),
+    (Flaw::UnfitSuccessorChosen, Exhaustion::FullDisks, Property::MajorityCommits),
+    (Flaw::SmallVoterAdmitted, Exhaustion::SmallVoter, Property::MajorityCommits),
 ];
 
 const AMID_REFUSALS: Hunts<()> = &[
@@ -153,7 +153,7 @@ pub(super) fn must_catch(bug: Flaw) -> bool {
     IN_ANY_RUN.contains(&bug)
         || has(IN_A_FAULT_PHASE, bug)
         || has(UNDER_LOAD, bug)
-        || has(IN_SCARCITY, bug)
+        || has(IN_EXHAUSTION, bug)
         || has(AMID_REFUSALS, bug)
         || has(IN_A_LIFECYCLE, bug)
 }
@@ -219,8 +219,8 @@ fn loads_catch_their_bugs() {
 }
 
 #[test]
-fn scarcity_catches_its_bugs() {
-    assert_caught(IN_SCARCITY, Part::Scarcity);
+fn exhaustion_catches_its_bugs() {
+    assert_caught(IN_EXHAUSTION, Part::Exhaustion);
 }
 
 #[test]

@@ -3,13 +3,14 @@
 //! healed, and the cluster must work again (`heal`). Half of the seeds end with a `fault_phase`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
 //! quarter follow one from empty disks on (`lifecycle`). Some run one short of memory or disk space
-//! (`scarcity`), one whose clients use the whole API (`api`), one that changes its leader or its
+//! (`exhaustion`), one whose clients use the whole API (`api`), one that changes its leader or its
 //! members on `slow_disks`, or one with leader `priorities`. `reached` counts the situations that
 //! came up.
 
 mod ambush;
 mod api;
 mod arrivals;
+mod exhaustion;
 mod fault_phase;
 mod heal;
 #[doc(hidden)]
@@ -21,7 +22,6 @@ mod plan;
 mod priorities;
 mod reached;
 mod refusals;
-mod scarcity;
 mod slow_disks;
 
 use alloc::collections::BTreeSet;
@@ -233,10 +233,10 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         gathered.last.clear();
         failure = load::run(seed, sim.flaw, None, (&mut plan, &mut sent));
     }
-    let is_short = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_scarcity);
+    let is_short = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_exhaustion);
     if failure.is_none() && is_short && options.checks && Rng::stream(seed, 23).chance(150) {
         gathered.last.clear();
-        failure = scarcity::run(seed, sim.flaw, None, (&mut plan, &mut sent));
+        failure = exhaustion::run(seed, sim.flaw, None, (&mut plan, &mut sent));
     }
     let refuses = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_refusals);
     if failure.is_none() && refuses && options.checks && Rng::stream(seed, 98).chance(250) {
@@ -307,7 +307,7 @@ fn needs_lifecycle(flaw: Flaw) -> bool {
 }
 
 /// Whether a flaw shows only when memory or disk space is scarce.
-fn needs_scarcity(flaw: Flaw) -> bool {
+fn needs_exhaustion(flaw: Flaw) -> bool {
     (Flaw::SmallSnapshotCrawls..=Flaw::SmallVoterAdmitted).contains(&flaw)
 }
 

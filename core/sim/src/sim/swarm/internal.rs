@@ -6,14 +6,14 @@ use alloc::vec::Vec;
 
 pub use otterkeeper_node::internal::InputKinds;
 
+pub use super::exhaustion::Exhaustion;
 use super::fault_phase::FaultPhase;
 pub use super::fault_phase::{FaultPhaseKind, Lasting, Trouble};
 use super::heal::heal;
 pub use super::lifecycle::Episode;
 use super::lifecycle::simulate_episode;
 pub use super::load::Workload;
-pub use super::scarcity::Scarcity;
-use super::{Failure, Gathered, load, mix_versions, priorities, refusals, scarcity, slow_disks};
+use super::{Failure, Gathered, exhaustion, load, mix_versions, priorities, refusals, slow_disks};
 use crate::base::rng::Rng;
 use crate::config::Flaw;
 use crate::sim::world::machine::AMPLE_SHARE;
@@ -25,7 +25,7 @@ pub enum Part {
     FaultPhase(FaultPhaseKind),
     Load(Workload),
     Lifecycle(Episode),
-    Scarcity(Scarcity),
+    Exhaustion(Exhaustion),
     Refusals,
     SlowDisks,
     Priorities,
@@ -39,7 +39,7 @@ pub fn simulate_part(seed: u64, part: Part, flaw: Option<Flaw>) -> Option<Failur
         Part::FaultPhase(kind) => simulate_fault_phase(seed, kind, flaw),
         Part::Load(workload) => load::run(seed, flaw, Some(workload), unused),
         Part::Lifecycle(episode) => simulate_episode(seed, episode, flaw).failure,
-        Part::Scarcity(kind) => scarcity::run(seed, flaw, Some(kind), unused),
+        Part::Exhaustion(kind) => exhaustion::run(seed, flaw, Some(kind), unused),
         Part::Refusals => refusals::run(seed, flaw, unused),
         Part::SlowDisks => slow_disks::run(seed, flaw, unused.0),
         Part::Priorities => priorities::run(seed, unused, &mut HardPaths::default()),

@@ -30,7 +30,7 @@ const HEAVY: ClientId = ClientId(2);
 
 /// What the cluster is short of.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Scarcity {
+pub enum Exhaustion {
     /// The log reaches its share of the budget while slow disks save a snapshot.
     SlowSnapshot,
     /// The leader's disk fills up while a follower's clock is wrong, and then most disks do.
@@ -52,16 +52,16 @@ struct Run {
 pub(super) fn run(
     seed: u64,
     flaw: Option<Flaw>,
-    wanted: Option<Scarcity>,
+    wanted: Option<Exhaustion>,
     (plan, sent): (&mut String, &mut InputKinds),
 ) -> Option<Failure> {
     let mut rng = Rng::stream(seed, 22);
     let kind = wanted.unwrap_or(match rng.below(20) {
-        0..5 => Scarcity::SlowSnapshot,
-        5..11 => Scarcity::FullDisks,
-        11..17 => Scarcity::SmallVoter,
-        17..19 => Scarcity::QuietServer,
-        _ => Scarcity::LongLog,
+        0..5 => Exhaustion::SlowSnapshot,
+        5..11 => Exhaustion::FullDisks,
+        11..17 => Exhaustion::SmallVoter,
+        17..19 => Exhaustion::QuietServer,
+        _ => Exhaustion::LongLog,
     });
     *plan += &format!(", then a cluster with scarce resources: {kind:?}");
     let mut settings = SimSettings::as_shipped(3);
@@ -69,7 +69,7 @@ pub(super) fn run(
     settings.link = LinkProfile::new(0, 2);
     settings.shares = vec![16 * AMPLE_SHARE];
     match kind {
-        Scarcity::SlowSnapshot => {
+        Exhaustion::SlowSnapshot => {
             // One byte stands for 256 of a server with a budget of 256 MiB.
             settings.shares = vec![(48 << 20) / 256];
             settings.node.compact_bytes /= 256;
@@ -77,28 +77,28 @@ pub(super) fn run(
             settings.node.election_min = Span::from_ms(1_500);
             settings.node.derive_limits();
         }
-        Scarcity::FullDisks if rng.chance(400) => settings.nodes = 5,
-        Scarcity::FullDisks => {}
-        Scarcity::SmallVoter => {
+        Exhaustion::FullDisks if rng.chance(400) => settings.nodes = 5,
+        Exhaustion::FullDisks => {}
+        Exhaustion::SmallVoter => {
             (settings.nodes, settings.voters) = (4, Some(3));
             settings.shares = vec![AMPLE_SHARE, AMPLE_SHARE, AMPLE_SHARE, 64 << 10];
         }
-        Scarcity::QuietServer => {
+        Exhaustion::QuietServer => {
             settings.node.compact_bytes = 4 << 20;
             settings.nodes = if rng.chance(500) { 1 } else { 3 };
         }
-        Scarcity::LongLog => settings.nodes = 1,
+        Exhaustion::LongLog => settings.nodes = 1,
     }
     let mut run = Run {
         sim: Sim::launch(settings, seed),
         rng,
     };
     let (Ok(()) | Err(Over)) = run.open_clients().and_then(|()| match kind {
-        Scarcity::SlowSnapshot => run.save_slowly(),
-        Scarcity::FullDisks => run.fill_disks(),
-        Scarcity::SmallVoter => run.add_small_voter(),
-        Scarcity::QuietServer => run.snapshot_early(24, None),
-        Scarcity::LongLog => run.snapshot_early(340, Some(64 << 20)),
+        Exhaustion::SlowSnapshot => run.save_slowly(),
+        Exhaustion::FullDisks => run.fill_disks(),
+        Exhaustion::SmallVoter => run.add_small_voter(),
+        Exhaustion::QuietServer => run.snapshot_early(24, None),
+        Exhaustion::LongLog => run.snapshot_early(340, Some(64 << 20)),
     });
     sent.add(run.sim.sent);
     first_violation(&run.sim)
