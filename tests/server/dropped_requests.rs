@@ -19,7 +19,7 @@ fn wait_for_metric(cluster: &Cluster, number: usize, name: &str, value: u64) {
 }
 
 /// Starts a `cluster` command, and signals the `victims` just before its change reaches `leader`.
-fn ambush(
+fn signal_during(
     cluster: &Cluster,
     leader: usize,
     words: &str,
@@ -71,7 +71,8 @@ fn a_request_is_dropped_when_its_caller_hangs_up() {
 fn a_forced_removal_is_lost_with_its_leader_and_works_when_repeated() {
     let (mut cluster, [old, leaving, third]) = trio();
     let remove = format!("remove {} --force", leaving + 1);
-    let (mut command, _relay) = ambush(&cluster, old, &remove, (Signal::KILL, &[leaving, third]));
+    let (mut command, _relay) =
+        signal_during(&cluster, old, &remove, (Signal::KILL, &[leaving, third]));
     wait_for_metric(&cluster, old, "has_leader", 0);
     let line = format!("DELETE /api/v1/members/{}?force", leaving + 1);
     let refusal = Request::new(&cluster.member(old).http, &line).send();
@@ -115,7 +116,8 @@ fn the_command_learns_that_a_later_leader_has_replaced_a_member() {
     cluster.run(lost);
     wait_for_state(&cluster, lost, "waiting");
     let replace = format!("replace {}", lost + 1);
-    let (mut command, _relay) = ambush(&cluster, leader, &replace, (Signal::STOP, &[follower]));
+    let (mut command, _relay) =
+        signal_during(&cluster, leader, &replace, (Signal::STOP, &[follower]));
     wait_for_metric(&cluster, leader, "has_leader", 0);
     // Whoever wins needs the old leader's vote, and so has the request in its log.
     signal(cluster.process(follower), Signal::CONT);

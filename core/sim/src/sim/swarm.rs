@@ -1,5 +1,5 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the
-//! safety phase runs them under load, with some well-timed ones (`ambush`). Then everything is
+//! safety phase runs them under load, with some well-timed ones (`targeted_faults`). Then everything is
 //! healed, and the cluster must work again (`heal`). Half of the seeds end with a `fault_phase`, such
 //! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
 //! quarter follow one from empty disks on (`lifecycle`). Some run one short of memory or disk space
@@ -7,7 +7,6 @@
 //! members on `slow_disks`, or one with leader `priorities`. `reached` counts the situations that
 //! came up.
 
-mod ambush;
 mod api;
 mod arrivals;
 mod exhaustion;
@@ -23,6 +22,7 @@ mod priorities;
 mod reached;
 mod refusals;
 mod slow_disks;
+mod targeted_faults;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -39,11 +39,11 @@ pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
 
 use otterkeeper_node::internal::InputKinds;
 
-use self::ambush::Ambush;
 use self::fault_phase::{FaultPhase, FaultPhaseKind};
 use self::heal::heal;
 use self::lifecycle::{Episode, simulate_episode};
 use self::reached::count;
+use self::targeted_faults::TargetedFaults;
 use super::hash::mix;
 use super::operator::OLD_LEVEL;
 use super::{ClientId, HardPaths, Sim, SimAction, SimEvent};
@@ -192,7 +192,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     if upgrades && mix_versions(&mut sim, level, &mut rng) {
         plan += ", mixed versions";
     }
-    let mut ambush = Ambush::new(seed);
+    let mut targeted_faults = TargetedFaults::new(seed);
     let mut gathered = Gathered {
         keep: options.last,
         ..Gathered::default()
@@ -206,7 +206,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         if upgrades && rng.chance(100) {
             sim.raise_level();
         }
-        ambush.strike(&mut sim);
+        targeted_faults.inject(&mut sim);
     }
     count(&mut sim, &mut gathered);
     let until = sim.now();

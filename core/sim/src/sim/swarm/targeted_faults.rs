@@ -17,13 +17,13 @@ const RUSH: u32 = 5_000;
 /// Rushes of one run. More would overflow the clients' histories.
 const RUSHES: u32 = 2;
 
-pub(super) struct Ambush {
+pub(super) struct TargetedFaults {
     rng: Rng,
     rushes: u32,
     repairs: Vec<(Time, SimAction)>,
 }
 
-impl Ambush {
+impl TargetedFaults {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             rng: Rng::stream(seed, 21),
@@ -33,7 +33,7 @@ impl Ambush {
     }
 
     /// Makes the repairs that are due, and perhaps a fault of a family that the run has.
-    pub(super) fn strike(&mut self, sim: &mut Sim) {
+    pub(super) fn inject(&mut self, sim: &mut Sim) {
         let Some(faults) = sim.settings().faults else {
             return;
         };
