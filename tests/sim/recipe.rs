@@ -15,11 +15,11 @@ use otterkeeper_core::sim::{
     SimSettings,
 };
 
+mod client_faults;
 mod lock;
 mod others;
 mod retry;
 mod settings;
-mod weather;
 
 /// The clients of a test.
 const CLIENTS: u32 = 4;

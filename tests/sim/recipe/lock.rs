@@ -118,7 +118,7 @@ fn count(seed: u64, checks: bool) -> Outcome {
         }
         if !is_calm && mishap <= now {
             mishap = now + Span::from_ms(world.rng.between(500, 3_000));
-            misfortune(&mut world, &mut sections);
+            inject_fault(&mut world, &mut sections);
         }
         world.step();
         for (client, told) in world.told() {
@@ -171,7 +171,7 @@ fn count(seed: u64, checks: bool) -> Outcome {
 
 /// A mishap for one client, most often for a holder of the lock in the middle of its work: its process pauses
 /// for longer than its session timeout, or dies and restarts, or the member that serves it is cut off.
-fn misfortune(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
+fn inject_fault(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
     let awake = |client: &ClientId| !world.paused.contains_key(client);
     let holders: Vec<ClientId> = sections.keys().copied().filter(awake).collect();
     let anybody = ClientId(world.rng.between(1, u64::from(CLIENTS)) as u32);

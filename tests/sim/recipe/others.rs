@@ -1,6 +1,6 @@
 //! Queue, group, double barrier, counter and election under the same mishaps as the lock.
 
-use super::weather::{Weather, misfortune, wake};
+use super::client_faults::{ClientFaults, inject_fault, wake};
 use super::*;
 
 use otterkeeper_core::recipe::barrier::DoubleBarrierEvent as BarrierTold;
@@ -40,8 +40,8 @@ fn nothing_that_was_put_is_lost() {
         let mut work: BTreeMap<ClientId, (Time, String)> = BTreeMap::new();
         let mut entries = BTreeMap::new();
         let mut done: BTreeMap<String, usize> = BTreeMap::new();
-        let mut weather = Weather::new(&world, Span::from_ms(40_000), Span::from_ms(40_000));
-        while weather.goes_on(&mut world) {
+        let mut faults = ClientFaults::new(&world, Span::from_ms(40_000), Span::from_ms(40_000));
+        while faults.advance(&mut world) {
             let now = world.sim.now();
             for worker in &workers {
                 let ready = work.get(worker).is_some_and(|(ends, _)| *ends <= now);
@@ -51,9 +51,9 @@ fn nothing_that_was_put_is_lost() {
                     world.wish(*worker, RecipeCommand::Finish { path: path() });
                 }
             }
-            if weather.strikes(&mut world) {
+            if faults.is_due(&mut world) {
                 // The producer stays alive, so that the test knows what was stored.
-                let client = misfortune(&mut world, Span(TIMEOUT.0 * 2), false);
+                let client = inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
                 assert_eq!(client, None);
             }
             world.step();
@@ -130,16 +130,16 @@ fn one_leads_for_each_number() {
         }
         let mut reigns = BTreeSet::new();
         let mut leader = None;
-        let mut weather = Weather::new(&world, Span::from_ms(40_000), Span::from_ms(15_000));
-        while weather.goes_on(&mut world) {
+        let mut faults = ClientFaults::new(&world, Span::from_ms(40_000), Span::from_ms(15_000));
+        while faults.advance(&mut world) {
             let now = world.sim.now();
-            if weather.strikes(&mut world) {
+            if faults.is_due(&mut world) {
                 // The client that was elected last stands still until its session has expired.
                 if let Some(client) = leader.take() {
                     let span = world.rng.between(TIMEOUT.0, TIMEOUT.0 * 2);
                     world.paused.insert(client, now + Span(span));
                     world.sim.intervene(&SimAction::PauseClient(client));
-                } else if let Some(client) = misfortune(&mut world, Span(TIMEOUT.0 * 2), true) {
+                } else if let Some(client) = inject_fault(&mut world, Span(TIMEOUT.0 * 2), true) {
                     world.wish(client, stand());
                 }
             }
@@ -187,11 +187,11 @@ fn the_roll_agrees_with_the_members() {
         }
         let mut seen: BTreeMap<ClientId, BTreeMap<String, Index>> = BTreeMap::new();
         let mut tokens: BTreeMap<ClientId, Index> = BTreeMap::new();
-        let mut weather = Weather::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
-        while weather.goes_on(&mut world) {
-            if weather.strikes(&mut world) {
+        let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
+        while faults.advance(&mut world) {
+            if faults.is_due(&mut world) {
                 // A restarted process would draw the same names as before; the lock's test covers that.
-                misfortune(&mut world, Span(TIMEOUT.0 * 2), false);
+                inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
             }
             world.step();
             for (client, told) in world.told() {
@@ -260,7 +260,7 @@ fn all_enter_before_one_leaves() {
                             world.wish(*client, RecipeCommand::Enter { path, parties });
                         }
                         None => {
-                            misfortune(&mut world, Span(TIMEOUT.0 / 4), false);
+                            inject_fault(&mut world, Span(TIMEOUT.0 / 4), false);
                         }
                     }
                 }
@@ -310,15 +310,15 @@ fn a_counter_counts_what_it_says() {
         for client in world.clients() {
             world.wish(client, add(1));
         }
-        let mut weather = Weather::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
+        let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
         let mut is_read = false;
-        while weather.goes_on(&mut world) {
-            if !is_read && weather.is_calm_for(&world, Span::from_ms(12_000)) {
+        while faults.advance(&mut world) {
+            if !is_read && faults.is_calm_for(&world, Span::from_ms(12_000)) {
                 is_read = true;
                 world.wish(ClientId(1), add(0));
             }
-            if weather.strikes(&mut world) {
-                misfortune(&mut world, Span(TIMEOUT.0 * 2), false);
+            if faults.is_due(&mut world) {
+                inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
             }
             world.step();
             for (client, told) in world.told() {
@@ -331,7 +331,7 @@ fn a_counter_counts_what_it_says() {
                     CounterTold::Unknown => unknown += 1,
                     other => panic!("seed {seed}: {other:?}"),
                 }
-                if !weather.is_calm {
+                if !faults.is_calm {
                     world.wish(client, add(1));
                 }
             }

@@ -5,7 +5,7 @@ use otterkeeper_core::client::{Event, Outcome};
 use otterkeeper_core::recipe::{Out, Recipe};
 use otterkeeper_core::request::{CreateMode, Error, List, Op};
 
-use super::weather::{Weather, misfortune};
+use super::client_faults::{ClientFaults, inject_fault};
 use super::*;
 
 const JOBS: usize = 200;
@@ -122,10 +122,10 @@ fn each_entry_goes_back_once_with_its_priority() {
         for client in world.clients() {
             passes.insert(client, Pass::start(&mut world, client));
         }
-        let mut weather = Weather::new(&world, Span::from_ms(15_000), Span::from_ms(20_000));
-        while weather.goes_on(&mut world) {
-            if weather.strikes(&mut world) {
-                misfortune(&mut world, Span(TIMEOUT.0 * 2), false);
+        let mut faults = ClientFaults::new(&world, Span::from_ms(15_000), Span::from_ms(20_000));
+        while faults.advance(&mut world) {
+            if faults.is_due(&mut world) {
+                inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
             }
             world.step();
             for (client, event) in core::mem::take(&mut world.heard) {

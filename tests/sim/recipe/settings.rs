@@ -1,6 +1,6 @@
 //! Settings and directories of services under the same mishaps as the other recipes.
 
-use super::weather::{Weather, misfortune};
+use super::client_faults::{ClientFaults, inject_fault};
 use super::*;
 
 use otterkeeper_core::recipe::group::MemberEvent;
@@ -63,11 +63,11 @@ fn updates_are_seen_whole_or_not_at_all() {
         let mut lost = 0;
         // A restarted process would draw the same numbers as before, so it only reads.
         let mut mute: BTreeSet<ClientId> = BTreeSet::new();
-        let mut weather = Weather::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
-        while weather.goes_on(&mut world) {
-            if weather.strikes(&mut world) {
-                let dies = mute.is_empty() && !weather.is_rough_for(&world, Span::from_ms(15_000));
-                if let Some(dead) = misfortune(&mut world, Span(TIMEOUT.0 * 2), dies) {
+        let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
+        while faults.advance(&mut world) {
+            if faults.is_due(&mut world) {
+                let dies = mute.is_empty() && !faults.is_rough_for(&world, Span::from_ms(15_000));
+                if let Some(dead) = inject_fault(&mut world, Span(TIMEOUT.0 * 2), dies) {
                     mute.insert(dead);
                     seen.remove(&dead);
                     world.wish(dead, read());
@@ -97,7 +97,7 @@ fn updates_are_seen_whole_or_not_at_all() {
                     },
                     other => panic!("{who}: {other:?}"),
                 }
-                if !weather.is_calm && !mute.contains(&client) {
+                if !faults.is_calm && !mute.contains(&client) {
                     // Conditional on the last version seen, or unconditional.
                     let version = seen.get(&client).map(|settings| settings.version);
                     let version = version.filter(|_| world.rng.chance(500));
@@ -142,11 +142,11 @@ fn a_directory_agrees_with_those_who_serve() {
         let mut tokens: BTreeMap<ClientId, Index> = BTreeMap::new();
         // A restarted client only watches.
         let mut dead: Option<ClientId> = None;
-        let mut weather = Weather::new(&world, Span::from_ms(30_000), Span::from_ms(20_000));
-        while weather.goes_on(&mut world) {
-            if weather.strikes(&mut world) {
-                let dies = dead.is_none() && !weather.is_rough_for(&world, Span::from_ms(15_000));
-                if let Some(client) = misfortune(&mut world, Span(TIMEOUT.0 * 2), dies) {
+        let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(20_000));
+        while faults.advance(&mut world) {
+            if faults.is_due(&mut world) {
+                let dies = dead.is_none() && !faults.is_rough_for(&world, Span::from_ms(15_000));
+                if let Some(client) = inject_fault(&mut world, Span(TIMEOUT.0 * 2), dies) {
                     dead = Some(client);
                     deaths += 1;
                     tokens.remove(&client);

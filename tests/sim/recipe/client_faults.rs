@@ -3,26 +3,26 @@
 use super::*;
 
 /// Rough at first. Then all clients wake, every fault is healed, and no new one comes.
-pub(super) struct Weather {
+pub(super) struct ClientFaults {
     calm: Time,
     end: Time,
-    mishap: Time,
+    next_fault: Time,
     pub(super) is_calm: bool,
 }
 
-impl Weather {
+impl ClientFaults {
     pub(super) fn new(world: &World, rough: Span, calm: Span) -> Self {
         let now = world.sim.now();
         Self {
             calm: now + rough,
             end: now + rough + calm,
-            mishap: now,
+            next_fault: now,
             is_calm: false,
         }
     }
 
     /// Wakes the clients whose pause is over. Returns false at the end of the test.
-    pub(super) fn goes_on(&mut self, world: &mut World) -> bool {
+    pub(super) fn advance(&mut self, world: &mut World) -> bool {
         wake(world);
         if !self.is_calm && self.calm <= world.sim.now() {
             self.is_calm = true;
@@ -32,12 +32,12 @@ impl Weather {
     }
 
     /// Whether it is time for a mishap.
-    pub(super) fn strikes(&mut self, world: &mut World) -> bool {
-        let strikes = !self.is_calm && self.mishap <= world.sim.now();
-        if strikes {
-            self.mishap = world.sim.now() + Span::from_ms(world.rng.between(300, 2_000));
+    pub(super) fn is_due(&mut self, world: &mut World) -> bool {
+        let is_due = !self.is_calm && self.next_fault <= world.sim.now();
+        if is_due {
+            self.next_fault = world.sim.now() + Span::from_ms(world.rng.between(300, 2_000));
         }
-        strikes
+        is_due
     }
 
     /// Whether the rough time goes on for longer than this.
@@ -52,7 +52,7 @@ impl Weather {
 }
 
 /// Pauses a client for up to `longest`, breaks its connection, or, if `dies` allows it, ends it.
-pub(super) fn misfortune(world: &mut World, longest: Span, dies: bool) -> Option<ClientId> {
+pub(super) fn inject_fault(world: &mut World, longest: Span, dies: bool) -> Option<ClientId> {
     let client = ClientId(world.rng.between(1, u64::from(CLIENTS)) as u32);
     if world.paused.contains_key(&client) {
         return None;
