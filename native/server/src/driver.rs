@@ -160,7 +160,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                 }
                 tokio::select! {
                     biased;
-                    () = disk.bell.notified() => {}
+                    () = disk.wakeup.notified() => {}
                     () = &mut alarm => {}
                 }
             } else if polled.elapsed() >= POLL_EVERY {

@@ -245,7 +245,7 @@ impl Account {
 
     fn ring_if_contended(&self, accounts: &Accounts) {
         if accounts.is_contended() {
-            self.node.0.disk.bell.notify_one();
+            self.node.0.disk.wakeup.notify_one();
         }
     }
 }

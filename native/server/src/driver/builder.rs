@@ -57,7 +57,7 @@ pub(super) struct Builder {
 }
 
 impl Builder {
-    /// Starts the thread, which rings the driver's bell for each reply.
+    /// Starts the thread, which wakes the driver for each reply.
     pub(super) fn start(status: Arc<DiskStatus>) -> std::io::Result<Self> {
         let ((jobs, queue), (done, built)) = (channel::<Job>(), channel());
         let work = move || {
@@ -65,7 +65,7 @@ impl Builder {
                 if done.send((job.conn, job.build())).is_err() {
                     return;
                 }
-                status.bell.notify_one();
+                status.wakeup.notify_one();
             }
         };
         thread::Builder::new().name("replies".into()).spawn(work)?;

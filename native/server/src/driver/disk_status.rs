@@ -14,26 +14,26 @@ pub struct DiskStatus {
     failed: AtomicBool,
     failure: std::sync::Mutex<String>,
     /// Wakes the driver, for reports of the disk and for whatever else waits for a step.
-    pub(super) bell: Notify,
+    pub(super) wakeup: Notify,
 }
 
 impl DiskStatus {
     /// Reports all writes up to this one as durable.
     pub fn written(&self, id: WriteId) {
         self.written.store(id.0, Ordering::Release);
-        self.bell.notify_one();
+        self.wakeup.notify_one();
     }
 
     /// Reports all snapshot parts up to this one as durable.
     pub fn saved(&self, id: SaveId) {
         self.saved.store(id.0, Ordering::Release);
-        self.bell.notify_one();
+        self.wakeup.notify_one();
     }
 
     /// Reports that this part was not saved, and that its snapshot is lost.
     pub(super) fn discarded(&self, id: SaveId) {
         self.discarded.store(id.0, Ordering::Release);
-        self.bell.notify_one();
+        self.wakeup.notify_one();
     }
 
     /// Reports that the disk failed. The process must stop with this sentence.
@@ -42,7 +42,7 @@ impl DiskStatus {
             *failure = message;
         }
         self.failed.store(true, Ordering::Release);
-        self.bell.notify_one();
+        self.wakeup.notify_one();
     }
 
     /// The last durable write.

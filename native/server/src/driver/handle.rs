@@ -366,7 +366,7 @@ impl NodeHandle {
         };
         queues.push(&mut client, NodeInput::ClientOpened { conn, address });
         clients.insert(conn, client);
-        self.0.disk.bell.notify_one();
+        self.0.disk.wakeup.notify_one();
         conn
     }
 
@@ -431,7 +431,7 @@ impl NodeHandle {
             audited: Audited::of(&request),
         });
         queues.push(client, NodeInput::Client { conn, tag, request });
-        self.0.disk.bell.notify_one();
+        self.0.disk.wakeup.notify_one();
     }
 
     /// Answers a request beside the steps, if the node can.
@@ -553,13 +553,13 @@ impl NodeHandle {
     /// Tells the node something in its next step, in order with the inputs of clients.
     pub(crate) fn notify(&self, notice: NodeInput) {
         self.0.queues.borrow_mut().clients.push(notice);
-        self.0.disk.bell.notify_one();
+        self.0.disk.wakeup.notify_one();
     }
 
     fn queue(&self, conn: ConnId, input: NodeInput) {
         if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
             self.0.queues.borrow_mut().push(client, input);
-            self.0.disk.bell.notify_one();
+            self.0.disk.wakeup.notify_one();
         }
     }
 
@@ -573,7 +573,7 @@ impl NodeHandle {
         let client = self.0.clients.borrow_mut().remove(&conn)?;
         let gone = NodeInput::ClientGone { conn };
         self.0.queues.borrow_mut().clients.push(gone);
-        self.0.disk.bell.notify_one();
+        self.0.disk.wakeup.notify_one();
         Some(client)
     }
 
@@ -622,7 +622,7 @@ impl NodeHandle {
             (tag, answer)
         };
         let _caller = Caller { handle: self, tag };
-        self.0.disk.bell.notify_one();
+        self.0.disk.wakeup.notify_one();
         answer
             .await
             .unwrap_or_else(|_| Err("the server is stopping".into()))
@@ -644,7 +644,7 @@ impl NodeHandle {
             };
             let answer = NodeInput::Identified { question, replica };
             handle.0.queues.borrow_mut().clients.push(answer);
-            handle.0.disk.bell.notify_one();
+            handle.0.disk.wakeup.notify_one();
         });
     }
 
@@ -692,7 +692,7 @@ impl NodeHandle {
     /// Queues an input in order with the messages of peers.
     pub(crate) fn hear(&self, input: NodeInput) {
         self.0.queues.borrow_mut().peers.push(input);
-        self.0.disk.bell.notify_one();
+        self.0.disk.wakeup.notify_one();
     }
 
     pub(super) fn count(&self, change: impl FnOnce(&mut Counters)) {
