@@ -61,7 +61,7 @@ fn a_member_among_faulty_peers_keeps_its_rules() {
 
 /// Inputs that libFuzzer once found.
 #[test]
-fn what_fuzzing_found_stays_mended() {
+fn what_fuzzing_found_stays_fixed() {
     let found = include_str!("../fuzz/found.txt");
     let lines = found
         .lines()

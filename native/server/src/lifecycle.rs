@@ -297,10 +297,10 @@ impl LifecycleDriver {
     }
 
     /// Rewrites the file `identity` and the markers if they are damaged.
-    pub(crate) async fn mend_files(&self) {
+    pub(crate) async fn repair_files(&self) {
         self.stored().await;
         let record = self.0.lifecycle.borrow().record().clone();
-        self.0.directory.mend(record).await;
+        self.0.directory.repair(record).await;
     }
 
     async fn import(&self, level: u32) -> anyhow::Result<()> {

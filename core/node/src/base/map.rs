@@ -456,7 +456,7 @@ fn remove<T: Item>(node: &mut Arc<Node<T>>, key: Key<'_>) -> Option<T> {
             let slot = page.slot(key);
             let old = remove(&mut page.items[slot].child, key)?;
             page.items[slot].weight = page.items[slot].weight - old.weight();
-            page.mend(slot);
+            page.rebalance(slot);
             Some(old)
         }
     }
@@ -531,7 +531,7 @@ impl<T: Item> Page<Branch<T>> {
 
     /// Repairs the page after a removal from the child at `slot`: drops an empty child, or joins a sparse
     /// child with a neighbour.
-    fn mend(&mut self, slot: usize) {
+    fn rebalance(&mut self, slot: usize) {
         let len = |at: usize| self.items.get(at).map_or(PAGE, |branch| branch.child.len());
         let size = len(slot);
         if SPARSE <= size {

@@ -19,7 +19,7 @@ use crate::driver::{DiskStatus, Storage};
 use crate::storage::files::{Files, is_full, lacks_descriptors};
 use crate::storage::snapshots::Snapshots;
 use crate::storage::wal::Wal;
-use crate::storage::wal::repair::{Extent, abandon_segment, mend_spare_files};
+use crate::storage::wal::repair::{Extent, abandon_segment, repair_spare_files};
 use crate::telemetry::damage::Damage;
 use crate::telemetry::durations::{LOG_WRITES, SNAPSHOTS};
 use crate::telemetry::incidents::{Incident, note};
@@ -192,7 +192,7 @@ fn write_log<F: Files>(
 }
 
 fn inspect<F: Files>(wal: &mut Wal<F>) -> Extent {
-    if mend_spare_files(wal) {
+    if repair_spare_files(wal) {
         Damage::Mark.found("log/synced.mark cannot be read");
         Damage::Mark.repaired();
     }

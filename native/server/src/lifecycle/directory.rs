@@ -80,20 +80,20 @@ impl Directory {
     }
 
     /// Rewrites the file `identity` and the markers if they are damaged.
-    pub(super) async fn mend(&self, record: Record) {
-        let mend = move |data: &DataDir, identity: &mut Identity| {
-            mend_identity(data, identity);
+    pub(super) async fn repair(&self, record: Record) {
+        let repair = move |data: &DataDir, identity: &mut Identity| {
+            repair_identity(data, identity);
             if let Some(history) = record.history() {
-                mend_markers(data, history);
+                repair_markers(data, history);
             }
         };
         // If there is no thread for it, the next pass tries again.
-        let _ = self.change(mend).await;
+        let _ = self.change(repair).await;
     }
 }
 
 /// Also rewrites the file if an older release left out the checksum.
-fn mend_identity(data: &DataDir, identity: &Identity) {
+fn repair_identity(data: &DataDir, identity: &Identity) {
     let (is_equal, has_checksum) = match data.compare(identity) {
         Err(error) if lacks_descriptors(&error) => return,
         compared => compared.unwrap_or_default(),
@@ -106,8 +106,8 @@ fn mend_identity(data: &DataDir, identity: &Identity) {
     }
 }
 
-fn mend_markers(data: &DataDir, history: &History) {
-    if let Some((name, outcome)) = markers::mend(data.path(), history) {
+fn repair_markers(data: &DataDir, history: &History) {
+    if let Some((name, outcome)) = markers::repair(data.path(), history) {
         Damage::Identity.found(&format!("the file {name} cannot be read"));
         if outcome.is_ok() {
             Damage::Identity.repaired();

@@ -46,7 +46,7 @@ impl Scrubber {
         loop {
             sleep(pause).await;
             if self.has_directory().await {
-                self.lifecycle.mend_files().await;
+                self.lifecycle.repair_files().await;
                 self.check_log(pause).await;
                 self.check_snapshot().await;
             }

@@ -68,12 +68,12 @@ pub(super) fn write(path: &Path, history: Option<&History>) -> io::Result<()> {
 }
 
 /// Rewrites a marker that would keep the server from starting. Returns its name and the outcome.
-pub(crate) fn mend(path: &Path, history: &History) -> Option<(&'static str, io::Result<()>)> {
+pub(crate) fn repair(path: &Path, history: &History) -> Option<(&'static str, io::Result<()>)> {
     let ports = history.mirror.as_ref().map(|it| &it.ports);
-    mend_one(path, FILES, history.files.as_ref()).or_else(|| mend_one(path, PORTS, ports))
+    repair_one(path, FILES, history.files.as_ref()).or_else(|| repair_one(path, PORTS, ports))
 }
 
-fn mend_one<T: Serialize + DeserializeOwned>(
+fn repair_one<T: Serialize + DeserializeOwned>(
     path: &Path,
     name: &'static str,
     value: Option<&T>,
@@ -111,11 +111,11 @@ mod tests {
     fn only_a_damaged_marker_is_rewritten() {
         let folder = tempfile::tempdir().unwrap();
         let (path, ports) = (folder.path(), vec![2181_u16]);
-        let mend = || mend_one(path, PORTS, Some(&ports));
-        assert!(mend().is_none());
+        let repair = || repair_one(path, PORTS, Some(&ports));
+        assert!(repair().is_none());
         fs::write(path.join(PORTS), "[2181}").unwrap();
-        assert!(matches!(mend(), Some((PORTS, Ok(())))));
+        assert!(matches!(repair(), Some((PORTS, Ok(())))));
         assert_eq!(get::<Vec<u16>>(path, PORTS).unwrap().as_ref(), Some(&ports));
-        assert!(mend().is_none());
+        assert!(repair().is_none());
     }
 }

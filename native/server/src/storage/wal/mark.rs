@@ -82,7 +82,7 @@ impl<F: Files> Mark<F> {
     }
 
     /// Rewrites the mark unless its file names this position. Returns whether it did.
-    pub(super) fn mend(&mut self, synced: Place) -> bool {
+    pub(super) fn repair(&mut self, synced: Place) -> bool {
         let is_sound = match self.files.read_uncached(NAME) {
             Ok(bytes) => decode(&bytes, self.salt) == Some(synced),
             Err(error) if is_bad_block(&error) => {

@@ -117,14 +117,14 @@ impl Extent {
 
 /// Restores the files that hold no entries: the mark and the prepared segment. Returns whether the
 /// mark was damaged.
-pub(crate) fn mend_spare_files<F: Files>(wal: &mut Wal<F>) -> bool {
+pub(crate) fn repair_spare_files<F: Files>(wal: &mut Wal<F>) -> bool {
     wal.collect_prepared();
     if matches!(wal.next, Next::Ready(_))
         && length_of(&wal.files, wal.end.generation + 1).is_ok_and(|it| it < wal.segment_bytes)
     {
         wal.next = Next::Absent;
     }
-    wal.mark.mend(wal.synced)
+    wal.mark.repair(wal.synced)
 }
 
 /// Stops writing to a damaged segment, and frees it if the snapshot covers its entries. Returns
