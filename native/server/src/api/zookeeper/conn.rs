@@ -263,9 +263,9 @@ impl Connection {
             }
             if !self.rest.is_empty() {
                 let mut rest = core::mem::take(&mut self.rest);
-                let understood = self.understand(&mut rest);
+                let decoded = self.decode_frames(&mut rest);
                 self.rest = rest;
-                if understood? {
+                if decoded? {
                     continue;
                 }
             }
@@ -343,7 +343,7 @@ impl Connection {
             let read = self.fill(cx, &mut scratch, self.read_size(READ_BYTES, 0))?;
             if read.is_ready() {
                 self.borrow_buffer();
-                self.understand(&mut scratch)?;
+                self.decode_frames(&mut scratch)?;
                 self.rest = BytesMut::from(scratch.as_ref());
             }
             return Ok(read);
@@ -358,7 +358,7 @@ impl Connection {
         let missing = end.saturating_sub(before);
         let read = self.fill(cx, &mut rest, self.read_size(missing + READ_BYTES, missing));
         if matches!(read, Ok(Poll::Ready(()))) {
-            self.understand(&mut rest)?;
+            self.decode_frames(&mut rest)?;
         }
         // What follows a long frame must not keep its memory.
         let has_left_long_frame = before >= READ_BYTES && rest.len() < before;
@@ -395,7 +395,7 @@ impl Connection {
 
     /// Passes on the complete frames at the front of `buffer`, as long as the connection may read. Returns whether
     /// there was one.
-    fn understand(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
+    fn decode_frames(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
         let before = self.out.borrow().window.asked();
         let now = self.server.node.now();
         let mut prefetched = 0_usize;
