@@ -17,13 +17,13 @@ const STARTED: &str = "Starting zookeeper ... STARTED\n";
 const STOPPED: &str = "Stopping zookeeper ... STOPPED\n";
 
 /// Our package, and a ZooKeeper installation whose script is a link to ours.
-struct Machine {
+struct Host {
     folder: TempDir,
     /// For clients and for HTTP, then four for other members.
     ports: Vec<u16>,
 }
 
-impl Machine {
+impl Host {
     fn new() -> Self {
         let machine = Self {
             folder: temp_folder(),
@@ -111,7 +111,7 @@ impl Machine {
     }
 }
 
-impl Drop for Machine {
+impl Drop for Host {
     fn drop(&mut self) {
         // A failed test leaves no server behind.
         let _ = self.command(&["stop"]).output();
@@ -120,7 +120,7 @@ impl Drop for Machine {
 
 #[test]
 fn it_starts_restarts_and_stops_a_server() {
-    let machine = Machine::new();
+    let machine = Host::new();
     let found = machine.found(false);
     machine.check(&["status"], 1, &format!("{found}{NOT_RUNNING}"));
     let errors = machine.check(&["start"], 0, STARTED);
@@ -157,7 +157,7 @@ fn it_starts_restarts_and_stops_a_server() {
 
 #[test]
 fn a_failed_start_names_its_cause() {
-    let machine = Machine::new();
+    let machine = Host::new();
     let fails = |args: &[&str], cause: &str| {
         let errors = machine.check(args, 1, "Starting zookeeper ... FAILED TO START\n");
         assert!(errors.contains(cause), "{errors}");
@@ -190,7 +190,7 @@ fn it_signals_no_other_process() {
     if skip_unless_linux("/proc") {
         return;
     }
-    let machine = Machine::new();
+    let machine = Host::new();
     let waiting = |name: &str| {
         let mut command = Command::new("sh");
         let process = Process::spawn(
@@ -223,7 +223,7 @@ fn it_signals_no_other_process() {
 
 #[test]
 fn a_member_that_waits_for_others_has_started() {
-    let machine = Machine::new();
+    let machine = Host::new();
     let [clients, _, a, b, c, d] = machine.ports[..] else {
         unreachable!()
     };
@@ -255,7 +255,7 @@ fn a_member_that_waits_for_others_has_started() {
 
 #[test]
 fn the_foreground_process_is_the_server_and_status_uses_tls() {
-    let (machine, credentials) = (Machine::new(), Credentials::make("zk-server"));
+    let (machine, credentials) = (Host::new(), Credentials::make("zk-server"));
     let read = |name| fs::read_to_string(credentials.path(name)).unwrap();
     machine.write("store.pem", &(read("1-key.pem") + &read("1.pem")));
     machine.configure_only(&format!(
@@ -276,7 +276,7 @@ fn the_foreground_process_is_the_server_and_status_uses_tls() {
 
 #[test]
 fn a_restricted_admin_server_keeps_the_commands_closed_on_the_members_port() {
-    let machine = Machine::new();
+    let machine = Host::new();
     machine.write("data/myid", "1");
     let members = "server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4";
     for (line, is_open) in [
@@ -296,7 +296,7 @@ fn a_restricted_admin_server_keeps_the_commands_closed_on_the_members_port() {
 
 #[test]
 fn saved_settings_replace_zoo_cfg() {
-    let machine = Machine::new();
+    let machine = Host::new();
     let (cfg, saved) = (machine.path("zk/conf/zoo.cfg"), machine.path("saved.toml"));
     let mut check = Command::new(binary());
     check

@@ -66,7 +66,7 @@ use self::workload::client::{Client, ClientContext, Start};
 use self::workload::contender::{Contender, Ledger};
 use self::world::clock::Clocks;
 use self::world::fault::{Aim, Nemesis};
-use self::world::machine::Reports;
+use self::world::host::Reports;
 use self::world::member::Member;
 use self::world::net::Net;
 use crate::base::id::{Index, NodeId, ReplicaId};

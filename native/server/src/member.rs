@@ -32,7 +32,7 @@ use otterkeeper_node::node::NodeInput;
 use tokio::task::spawn_local;
 use tokio::time::timeout;
 
-use self::facts::Machine;
+use self::facts::Host;
 use self::ports::{Ports, listed_settings};
 use self::reload::Source;
 use self::scrubber::Scrubber;
@@ -342,20 +342,20 @@ async fn start_node(
     let (driver, node) = Driver::new(node, clock, connections, signals, disk, peers.transport());
     node.flight()
         .begin(flight_bytes, server.data.join("snapshots"));
-    let machine = Rc::new(Machine {
+    let host = Rc::new(Host {
         node: node.clone(),
         data: server.data.clone(),
         disk_reserve: server.disk_reserve,
         budget: peers.budget(),
         snapshot: Cell::default(),
     });
-    node.hear(NodeInput::MemoryShare(machine.budget.enforced_share()));
+    node.hear(NodeInput::MemoryShare(host.budget.enforced_share()));
     // The first step must know whether the disk is full.
-    machine.report_disk_space().await;
-    spawn_local(Rc::clone(&machine).report());
+    host.report_disk_space().await;
+    spawn_local(Rc::clone(&host).report());
     spawn_local(memory::free_when_quiet(node.clone()));
     let scrubber = Rc::new(Scrubber {
-        machine,
+        host,
         lifecycle: peers.lifecycle().clone(),
         log,
         reported: Cell::default(),

@@ -52,6 +52,7 @@ const LISTED: u64 = 80;
 
 /// The replicated state. A clone shares everything and costs next to nothing.
 #[derive(Clone)]
+#[doc(alias = "StateMachine")]
 pub struct Machine {
     pub(crate) constants: Option<Constants>,
     pub(crate) sessions: Sessions,

@@ -3,7 +3,7 @@
 pub(super) mod clock;
 pub(super) mod disk;
 pub(super) mod fault;
-pub(super) mod machine;
+pub(super) mod host;
 pub(super) mod member;
 pub(super) mod net;
 mod reads;

@@ -25,7 +25,7 @@ use crate::telemetry::log_limit::Warnings;
 
 const REPORT_EVERY: Duration = Duration::from_secs(1);
 
-pub(super) struct Machine {
+pub(super) struct Host {
     pub(super) node: NodeHandle,
     pub(super) data: PathBuf,
     pub(super) disk_reserve: u64,
@@ -44,7 +44,7 @@ struct Logged {
     warnings: Warnings,
 }
 
-impl Machine {
+impl Host {
     pub(super) async fn report(self: Rc<Self>) {
         let mut logged = Logged::default();
         loop {
@@ -97,7 +97,7 @@ impl Logged {
         }
     }
 
-    fn log_verdicts(&mut self, machine: &Machine, view: View<'_>) {
+    fn log_verdicts(&mut self, machine: &Host, view: View<'_>) {
         let now = verdicts(view);
         let before = core::mem::replace(&mut self.verdicts, now.clone());
         if now.is_disk_nearly_full && !before.is_disk_nearly_full {

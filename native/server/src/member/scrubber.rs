@@ -10,7 +10,7 @@ use otterkeeper_node::internal::snapshot_health;
 use otterkeeper_node::node::{self, NodeInput};
 use tokio::time::{sleep, timeout};
 
-use super::facts::Machine;
+use super::facts::Host;
 use crate::driver::disk::LogInspector;
 use crate::lifecycle::LifecycleDriver;
 use crate::os::background;
@@ -24,7 +24,7 @@ const POLL_EVERY: Duration = Duration::from_millis(20);
 const WATCH_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct Scrubber {
-    pub(super) machine: Rc<Machine>,
+    pub(super) host: Rc<Host>,
     pub(super) lifecycle: LifecycleDriver,
     pub(super) log: LogInspector,
     pub(super) reported: Cell<node::Damage>,
@@ -58,15 +58,15 @@ impl Scrubber {
 
     /// Tells the node what is damaged. It answers damaged data with a new snapshot.
     async fn report(&self) {
-        self.machine.report_disk_space().await;
+        self.host.report_disk_space().await;
         let damage = found();
         self.reported.set(damage);
-        self.machine.node.hear(NodeInput::Damage(damage));
+        self.host.node.hear(NodeInput::Damage(damage));
     }
 
     async fn has_directory(&self) -> bool {
         if let Some(is_in_place) = self.lifecycle.has_directory().await {
-            let path = self.machine.data.display();
+            let path = self.host.data.display();
             let message = || format!("the data directory {path} is gone");
             Damage::Directory.set((!is_in_place).then(message));
         }
@@ -109,7 +109,7 @@ impl Scrubber {
     }
 
     async fn check_snapshot(&self) -> Option<()> {
-        let in_force = || self.machine.node.with_view(|view| view.snapshot().cloned());
+        let in_force = || self.host.node.with_view(|view| view.snapshot().cloned());
         let meta = in_force()?;
         let last = meta.last;
         if let Some(message) = self
@@ -129,7 +129,7 @@ impl Scrubber {
     /// Reports the damage, and waits until a new snapshot is in force. Returns `None` if there is
     /// no room for it, or if the disk fails to store it.
     async fn await_repair(&self) -> Option<()> {
-        let node = &self.machine.node;
+        let node = &self.host.node;
         self.has_directory().await.then_some(())?;
         let restore_folders = |data: &Path| create_folders(data, &["log", "snapshots"]);
         self.in_background(restore_folders).await?.ok()?;
@@ -150,7 +150,7 @@ impl Scrubber {
         &self,
         work: impl FnOnce(&Path) -> T + Send + 'static,
     ) -> Option<T> {
-        let data = self.machine.data.clone();
+        let data = self.host.data.clone();
         let done = background::run_at_low_priority("scrub", move || work(&data));
         done.await.ok()
     }

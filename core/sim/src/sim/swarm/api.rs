@@ -28,7 +28,7 @@ use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::sim::verify::oracle::{Complaint, Verdict, broken};
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{Faults, HardPaths, Property, Sim, SimSettings};
 
 /// Long enough for a session to expire.

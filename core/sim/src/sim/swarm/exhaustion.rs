@@ -17,7 +17,7 @@ use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::node::View;
 use crate::request::{CreateMode, Error, Op, Request};
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{CallEnd, ClientId, LinkProfile, Property, Sim, SimAction, SimSettings, place_of};
 
 const TICK: Span = Span::from_ms(25);

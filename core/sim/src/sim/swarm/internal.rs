@@ -16,7 +16,7 @@ pub use super::load::Workload;
 use super::{Failure, Gathered, exhaustion, load, mix_versions, priorities, refusals, slow_disks};
 use crate::base::rng::Rng;
 use crate::config::Flaw;
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{HardPaths, Sim, SimSettings};
 
 /// The part of a run to simulate. The seed still draws its details.

@@ -9,7 +9,7 @@ use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::config::{FEATURE_LEVEL, NodeConfig};
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{Faults, SimSettings, Workload};
 
 /// The last entry before a cluster that was restored from a backup.

@@ -15,7 +15,7 @@ use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::node::Note;
 use crate::raft::note::{Note as RaftNote, Role};
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{
     EventDetail, HardPaths, LinkProfile, Property, Sim, SimAction, SimSettings, Workload, place_of,
 };

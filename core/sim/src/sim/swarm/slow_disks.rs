@@ -15,7 +15,7 @@ use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::node::{Note, SnapshotStage, View};
 use crate::sim::verify::monitor::SLOW_ELECTION;
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{
     EventDetail, LinkProfile, Property, Sim, SimAction, SimSettings, Workload, place_of,
 };

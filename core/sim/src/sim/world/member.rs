@@ -12,7 +12,7 @@ use otterkeeper_node::internal::fit_buffers;
 
 use super::clock::Clock;
 use super::disk::Disk;
-use super::machine::Machine;
+use super::host::Host;
 use super::reads::answer_now;
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, Term};
 use crate::base::time::{Span, Time};
@@ -58,7 +58,7 @@ pub(crate) struct Member {
     /// Whether the disk was put back from an older copy, so that votes and acknowledgements are lost.
     pub(crate) forgetful: bool,
     pub(crate) disk: Disk,
-    pub(crate) machine: Machine,
+    pub(crate) machine: Host,
 }
 
 impl Member {
@@ -80,7 +80,7 @@ impl Member {
             conns: LiteMap::new(),
             calls: 0,
             disk: Disk::new(profile),
-            machine: Machine::default(),
+            machine: Host::default(),
         }
     }
 

@@ -18,7 +18,7 @@ use crate::sim::swarm::heal::converge;
 use crate::sim::verify::oracle::{Oracle, is_of_workload};
 use crate::sim::workload::contender::{Library, Task};
 use crate::sim::world::disk::Disk;
-use crate::sim::world::machine::AMPLE_SHARE;
+use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{ClientId, FIRST_WORKER, LinkProfile, Sim, SimAction, SimSettings, Workload};
 
 /// The client that deletes what an earlier cluster's workload has left.

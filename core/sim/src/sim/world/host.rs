@@ -31,7 +31,7 @@ pub(crate) const AMPLE_SHARE: u64 = 16 << 20;
 const DISK_RESERVE: u64 = 256 << 20;
 
 #[derive(Clone, Default)]
-pub(crate) struct Machine {
+pub(crate) struct Host {
     /// The free space if the disk is nearly full.
     pub(crate) scarce_space: Option<u64>,
     /// The setting `leader-priority`.
@@ -69,7 +69,7 @@ impl Reports {
     }
 }
 
-impl Machine {
+impl Host {
     /// Only the disk and the settings outlive a process.
     pub(crate) fn restart(&mut self) {
         *self = Self {
