@@ -434,6 +434,7 @@ pub const fn empty(term: Term, prev: LogId, at: u64) -> Entry {
 
 /// What a member is in its cluster. It changes in elections, and with each snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[doc(alias = "MemberStatus")]
 pub struct Standing {
     /// The role.
     pub role: Role,

@@ -60,7 +60,9 @@ use self::rivals::Rival;
 pub use self::rivals::{KEEP_ONE_CLUSTER, keep_successor, recovery_prevails};
 pub use self::settings::{Intent, Settings, ZooKeeperFiles};
 pub use self::status::{Phase, Remedy, Status, add_command};
-pub use self::take_over::{Held, Observation, PortState, PortTest, Survey, TakeOver, Task, Wish};
+pub use self::take_over::{
+    Held, Observation, PortState, PortTest, Survey, TakeOver, TakeOverRequest, Task,
+};
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
@@ -124,7 +126,7 @@ pub enum Input {
     },
     Unlinked(NodeId),
     /// An operator wants a mirror to take over, or no longer does.
-    Wish(Wish),
+    TakeOverRequest(TakeOverRequest),
     /// Whether the take-over may go ahead without ZooKeeper's logins, until it is withdrawn.
     AcceptLoginLoss(bool),
     ZooKeeper(Observation),
@@ -191,7 +193,7 @@ impl Lifecycle {
                 self.contacts.linked.remove(&peer);
                 self.empty_peers.remove(&peer);
             }
-            Input::Wish(wish) => self.wish(wish),
+            Input::TakeOverRequest(wish) => self.wish(wish),
             Input::AcceptLoginLoss(accepts) => self.take_over.accepts_login_loss = accepts,
             Input::ZooKeeper(observation) => self.observe(observation, node),
         }

@@ -54,7 +54,7 @@ use self::job::Jobs;
 use self::lesson::Course;
 pub use self::lesson::{LessonProgress, Phase, transcript};
 use self::observed::chronicle::Chronicled;
-pub use self::observed::chronicle::{Chronicle, Deed, Election};
+pub use self::observed::chronicle::{Chronicle, Election, ObservedAction};
 use self::observed::deleted::EarlierTree;
 use self::observed::last_move::LastMove;
 use self::observed::logs::LogFacts;

@@ -9,6 +9,7 @@ macro_rules! bugs {
         /// A known mistake that a simulated node can be given by `NodeConfig::planted`.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
         #[non_exhaustive]
+        #[doc(alias = "PlantedBug")]
         pub enum Flaw {
             $($(#[doc = $doc])* $bug,)*
         }

@@ -54,9 +54,11 @@ pub enum RecipeStatus {
 /// A state machine on top of a client.
 pub trait Recipe {
     /// The type of event that the recipe emits.
+    #[doc(alias = "Event")]
     type Told;
 
     /// Returns the recipe's status.
+    #[doc(alias = "status")]
     fn standing(&self) -> RecipeStatus;
 
     /// Handles a client event: the outcome of this recipe's own request, or any other event.

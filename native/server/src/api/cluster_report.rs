@@ -37,7 +37,7 @@ pub(crate) use self::clients::{SessionFilter, WatchFilter, sessions, watches};
 pub(crate) use self::report::{
     lifecycle, role_name, standing_name, state_without_node, stream_name,
 };
-pub(crate) use self::survey::{Survey, Viewer, Wish};
+pub(crate) use self::survey::{Survey, SurveyRequest, Viewer};
 pub(crate) use self::top::top;
 pub(crate) use self::watch_place::WatchPlace;
 

@@ -11,7 +11,7 @@ use std::time::Instant;
 use nix::libc;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::take_over::Switch;
-use otterkeeper_node::lifecycle::{Input, Intent, Observation, Survey, Task, Wish};
+use otterkeeper_node::lifecycle::{Input, Intent, Observation, Survey, TakeOverRequest, Task};
 
 use super::feed::{Feed, task_of};
 use super::fence::Fence;
@@ -100,7 +100,9 @@ impl Follower {
         });
         while !matches!(task_of(peers), Task::Watch(_) | Task::Stop) {
             if is_ordered.swap(false, Ordering::Relaxed) {
-                peers.lifecycle().tell(Input::Wish(Wish::Ordered));
+                peers
+                    .lifecycle()
+                    .tell(Input::TakeOverRequest(TakeOverRequest::Ordered));
             }
             tokio::time::sleep(POLL).await;
             peers.lifecycle().stored().await;

@@ -12,7 +12,7 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{ClientId, LinkProfile, LinkState};
 
 use super::clients::writes::word;
-use super::observed::chronicle::{Chronicle, Deed};
+use super::observed::chronicle::{Chronicle, ObservedAction};
 use super::{Action, Client, Guest, Intervene, Model, Outcome};
 use crate::live::json::{ApiError, body};
 
@@ -72,18 +72,18 @@ impl Dev {
         for (old, new) in self.nodes.iter().zip(&nodes) {
             let deed = match (new.pid, new.is_paused) {
                 _ if (old.pid, old.is_paused) == (new.pid, new.is_paused) => continue,
-                (None, _) => Deed::Killed(new.id),
-                (_, true) => Deed::Froze(new.id),
-                (_, false) => Deed::Healed,
+                (None, _) => ObservedAction::Killed(new.id),
+                (_, true) => ObservedAction::Froze(new.id),
+                (_, false) => ObservedAction::Healed,
             };
             self.chronicle.done(deed, now_ms);
             has_changed = true;
         }
         if !self.groups.is_empty() && self.groups != groups {
             let deed = if 1 < groups.len() {
-                Deed::Cut
+                ObservedAction::Cut
             } else {
-                Deed::Healed
+                ObservedAction::Healed
             };
             self.chronicle.done(deed, now_ms);
         }

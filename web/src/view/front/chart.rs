@@ -1,7 +1,7 @@
 //! The writes of the demo clients on real nodes. They write only once the visitor has asked for it.
 
 use otterkeeper_web_model::i18n::Words;
-use otterkeeper_web_model::state::{Chronicle, Client, Deed, Demo};
+use otterkeeper_web_model::state::{Chronicle, Client, Demo, ObservedAction};
 use yew::prelude::*;
 
 use crate::browser::address;
@@ -54,9 +54,9 @@ fn fault(words: &Words, demo: &Demo, chronicle: &Chronicle, now: u64) -> Option<
     let span = demo.rate.len() as u64 * BAR_MS;
     let percent = (span.checked_sub(now.saturating_sub(at))? * 100).checked_div(span)?;
     let what = match deed {
-        Deed::Killed(id) => words.with("demo-killed", &args![node = id]),
-        Deed::Froze(id) => words.with("demo-froze", &args![node = id]),
-        Deed::Cut | Deed::Healed => words.get("demo-cut"),
+        ObservedAction::Killed(id) => words.with("demo-killed", &args![node = id]),
+        ObservedAction::Froze(id) => words.with("demo-froze", &args![node = id]),
+        ObservedAction::Cut | ObservedAction::Healed => words.get("demo-cut"),
     };
     let gap = demo.gap_ms.map(|ms| words.with("demo-gap", &args![ms]));
     Some(html! {

@@ -1,7 +1,7 @@
 //! The story in short: one line for each election.
 
 use otterkeeper_web_model::i18n::Words;
-use otterkeeper_web_model::state::{Deed, Election};
+use otterkeeper_web_model::state::{Election, ObservedAction};
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
@@ -40,10 +40,10 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
 
 fn describe(words: &Words, election: &Election) -> String {
     let (key, old) = match election.after {
-        Some((Deed::Killed(id), _)) => ("elections-killed", id.0),
-        Some((Deed::Froze(id), _)) => ("elections-froze", id.0),
-        Some((Deed::Cut, _)) => ("elections-cut", 0),
-        Some((Deed::Healed, _)) | None => ("elections-won", 0),
+        Some((ObservedAction::Killed(id), _)) => ("elections-killed", id.0),
+        Some((ObservedAction::Froze(id), _)) => ("elections-froze", id.0),
+        Some((ObservedAction::Cut, _)) => ("elections-cut", 0),
+        Some((ObservedAction::Healed, _)) | None => ("elections-won", 0),
     };
     words.with(key, &args![node = election.winner, old])
 }

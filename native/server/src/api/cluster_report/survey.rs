@@ -42,7 +42,7 @@ pub(crate) struct Viewer {
 }
 
 /// What the HTTP port wants of the survey.
-pub(crate) enum Wish {
+pub(crate) enum SurveyRequest {
     /// The present state.
     Once(oneshot::Sender<Bytes>),
     /// The present state and all later ones.
@@ -80,7 +80,7 @@ impl Survey {
     }
 
     /// Fulfils wishes for as long as it is polled.
-    pub(crate) async fn run(mut self, mut wishes: mpsc::Receiver<Wish>) {
+    pub(crate) async fn run(mut self, mut wishes: mpsc::Receiver<SurveyRequest>) {
         let mut viewers: Vec<Viewer> = Vec::new();
         let mut next = tokio::time::Instant::now();
         loop {
@@ -101,8 +101,8 @@ impl Survey {
             };
             match wish {
                 // An error means that the HTTP client has gone.
-                Some(Wish::Once(sender)) => drop(sender.send(state)),
-                Some(Wish::Follow(viewer)) => {
+                Some(SurveyRequest::Once(sender)) => drop(sender.send(state)),
+                Some(SurveyRequest::Follow(viewer)) => {
                     if viewers.is_empty() {
                         next = tokio::time::Instant::now() + LOOK_EVERY;
                     }

@@ -34,6 +34,7 @@ const READ_AHEAD: usize = 8;
 
 /// Why a file cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "SnapshotDamage")]
 pub enum Flaw {
     /// It is no snapshot.
     Foreign,

@@ -137,7 +137,7 @@ impl Model {
 mod tests {
     use super::*;
     use crate::i18n::Lang;
-    use crate::state::{Client, Deed, Intervene, Outcome, Travel};
+    use crate::state::{Client, Intervene, ObservedAction, Outcome, Travel};
     use otterkeeper_sim::base::time::Span;
 
     /// Plays until the headline begins or ends with these words.
@@ -197,7 +197,11 @@ mod tests {
         assert!(watch(&mut model, "whole again").invites);
         let elections = model.chronicle().elections;
         let causes = elections.iter().map(|it| it.after.map(|(deed, _)| deed));
-        let expected = [None, first.map(Deed::Killed), Some(Deed::Cut)];
+        let expected = [
+            None,
+            first.map(ObservedAction::Killed),
+            Some(ObservedAction::Cut),
+        ];
         assert_eq!(causes.collect::<Vec<_>>(), expected);
     }
 

@@ -18,7 +18,7 @@ use super::election::StepDown;
 use crate::i18n::Word;
 use crate::state::observed::last_move::{LastMove, MoveKind};
 use crate::state::observed::majority::reached_by;
-use crate::state::{Deed, Model, new_role, together};
+use crate::state::{Model, ObservedAction, new_role, together};
 use crate::wording::intervention_text;
 
 #[derive(Default)]
@@ -165,7 +165,7 @@ impl Model {
     fn victory(&self, last: &LastMove, leader: NodeId) -> Narration {
         let election = self.chronicle().elections.pop();
         let took = election.and_then(|election| match election.after? {
-            (Deed::Killed(id), at) if last.kind == MoveKind::Stop(id) => {
+            (ObservedAction::Killed(id), at) if last.kind == MoveKind::Stop(id) => {
                 Some(election.at.saturating_sub(at))
             }
             _ => None,

@@ -8,7 +8,7 @@ use crate::state::{Model, new_role};
 
 /// Something that was done to the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Deed {
+pub enum ObservedAction {
     Killed(NodeId),
     Froze(NodeId),
     Cut,
@@ -20,7 +20,7 @@ pub struct Election {
     pub term: Term,
     pub winner: NodeId,
     /// What was done to the leader before, or to the network, and when in ms.
-    pub after: Option<(Deed, u64)>,
+    pub after: Option<(ObservedAction, u64)>,
     /// In ms.
     pub at: u64,
 }
@@ -29,26 +29,26 @@ pub struct Election {
 #[derive(Clone, Default, Debug)]
 pub struct Chronicle {
     pub elections: Vec<Election>,
-    pub(crate) last: Option<Deed>,
+    pub(crate) last: Option<ObservedAction>,
     /// The last deed that broke something, and when in ms.
-    pub fault: Option<(Deed, u64)>,
+    pub fault: Option<(ObservedAction, u64)>,
     /// What may cause the next election.
-    pub(crate) cause: Option<(Deed, u64)>,
+    pub(crate) cause: Option<(ObservedAction, u64)>,
     /// Whether the network has been cut at all.
     pub(crate) was_cut: bool,
 }
 
 impl Chronicle {
-    pub fn done(&mut self, deed: Deed, at: u64) {
+    pub fn done(&mut self, deed: ObservedAction, at: u64) {
         let leader = self.elections.last().map(|election| election.winner);
         match deed {
-            Deed::Killed(id) | Deed::Froze(id) if Some(id) != leader => {}
-            Deed::Healed => self.cause = None,
+            ObservedAction::Killed(id) | ObservedAction::Froze(id) if Some(id) != leader => {}
+            ObservedAction::Healed => self.cause = None,
             _ => self.cause = Some((deed, at)),
         }
-        self.was_cut |= deed == Deed::Cut;
+        self.was_cut |= deed == ObservedAction::Cut;
         self.last = Some(deed);
-        if deed != Deed::Healed {
+        if deed != ObservedAction::Healed {
             self.fault = Some((deed, at));
         }
     }
@@ -68,14 +68,16 @@ impl Chronicle {
             self.elected(term, node, at);
         } else if let EventDetail::Intervened(intervention) = &event.what {
             match intervention {
-                SimAction::Kill(id) | SimAction::Unplug(id) => self.done(Deed::Killed(*id), at),
-                SimAction::Pause(id) => self.done(Deed::Froze(*id), at),
-                SimAction::Cut { .. } | SimAction::Isolate(_) => self.done(Deed::Cut, at),
+                SimAction::Kill(id) | SimAction::Unplug(id) => {
+                    self.done(ObservedAction::Killed(*id), at)
+                }
+                SimAction::Pause(id) => self.done(ObservedAction::Froze(*id), at),
+                SimAction::Cut { .. } | SimAction::Isolate(_) => self.done(ObservedAction::Cut, at),
                 SimAction::HealAll
                 | SimAction::Heal { .. }
                 | SimAction::Rejoin(_)
                 | SimAction::Resume(_)
-                | SimAction::Restart(_) => self.done(Deed::Healed, at),
+                | SimAction::Restart(_) => self.done(ObservedAction::Healed, at),
                 _ => {}
             }
         }

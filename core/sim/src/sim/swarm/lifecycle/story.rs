@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 
-use otterkeeper_node::lifecycle::{Input, Intent, Wish};
+use otterkeeper_node::lifecycle::{Input, Intent, TakeOverRequest};
 
 pub use self::short::Episode;
 use super::operator::mirror;
@@ -172,23 +172,23 @@ impl World {
         } else {
             Fence::Closed
         };
-        let wish = self.pick(&[Wish::Requested, Wish::Ordered]);
+        let wish = self.pick(&[TakeOverRequest::Requested, TakeOverRequest::Ordered]);
         for fence in [Fence::Open, self.pick(&[Fence::Leaky, end]), end] {
             self.zookeeper.as_mut().ok_or(Over)?.fence = fence;
             let until = self.now + self.span(1_000, 5_000);
             self.work_until(|world| {
-                world.tell(home, Input::Wish(wish));
+                world.tell(home, Input::TakeOverRequest(wish));
                 world.now > until
             })?;
         }
         self.wanted = all;
         let wish = if end == Fence::Lost {
-            Wish::Forced
+            TakeOverRequest::Forced
         } else {
             wish
         };
         self.work_until(|world| {
-            world.tell(home, Input::Wish(wish));
+            world.tell(home, Input::TakeOverRequest(wish));
             !world.writes.is_empty()
         })?;
         self.settle()?;

@@ -1,6 +1,6 @@
 //! The models around the servers must not fail a correct cluster.
 
-use otterkeeper_node::lifecycle::{Input, Logins, Wish};
+use otterkeeper_node::lifecycle::{Input, Logins, TakeOverRequest};
 
 use super::network::ends;
 use super::operator::mirror;
@@ -75,7 +75,7 @@ fn a_restarted_takeover_is_held_to_its_new_warning() {
         zookeeper.zxid += 1;
         zookeeper.unproven = Some(zookeeper.zxid);
         world.work_until(|world| {
-            world.tell(home, Input::Wish(Wish::Forced));
+            world.tell(home, Input::TakeOverRequest(TakeOverRequest::Forced));
             !world.writes.is_empty()
         })
     });
@@ -89,9 +89,15 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
     });
     let [home, other] = [SERVERS[0], SERVERS[1]];
     for (needed, lacking, fence, wish, is_accepted) in [
-        (demand, home, Fence::Closed, Wish::Requested, true),
-        (demand, other, Fence::Lost, Wish::Forced, true),
-        (acls, other, Fence::Closed, Wish::Ordered, false),
+        (
+            demand,
+            home,
+            Fence::Closed,
+            TakeOverRequest::Requested,
+            true,
+        ),
+        (demand, other, Fence::Lost, TakeOverRequest::Forced, true),
+        (acls, other, Fence::Closed, TakeOverRequest::Ordered, false),
     ] {
         succeeds(|world| {
             world.want_founders(&[home, other]);
@@ -103,7 +109,7 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
             world.server_mut(home).command = mirror();
             world.work_for(Span::from_ms(10_000))?;
             world.zookeeper.as_mut().ok_or(Over)?.fence = fence;
-            world.tell(home, Input::Wish(wish));
+            world.tell(home, Input::TakeOverRequest(wish));
             world.work_for(Span::from_ms(5_000))?;
             let run = world.server(home).run.as_ref().ok_or(Over)?;
             let obstacles = &run.lifecycle.take_over().obstacles;

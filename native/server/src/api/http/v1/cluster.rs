@@ -19,7 +19,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::sleep;
 
 use super::members;
-use crate::api::cluster_report::{self, Viewer, Wish};
+use crate::api::cluster_report::{self, SurveyRequest, Viewer};
 use crate::api::http::arrival::Arrival;
 use crate::api::http::input::Params;
 use crate::api::http::refusal::Refusal;
@@ -37,13 +37,13 @@ const UNREAD_LIMIT: Duration = Duration::from_secs(10);
 /// The way to the survey of the cluster, for all requests together.
 #[derive(Clone)]
 pub(in crate::api::http) struct Stage {
-    wishes: mpsc::Sender<Wish>,
+    wishes: mpsc::Sender<SurveyRequest>,
     places: Arc<Semaphore>,
 }
 
 impl Stage {
     /// A stage, and what is wished of it.
-    pub(in crate::api::http) fn new() -> (Self, mpsc::Receiver<Wish>) {
+    pub(in crate::api::http) fn new() -> (Self, mpsc::Receiver<SurveyRequest>) {
         let (wishes, wished) = mpsc::channel(VIEWERS);
         let places = Arc::new(Semaphore::new(VIEWERS));
         (Self { wishes, places }, wished)
@@ -52,7 +52,7 @@ impl Stage {
     async fn survey(&self) -> Result<Bytes, Refusal> {
         let (sender, state) = oneshot::channel();
         // Sending fails only while the process stops.
-        let _ = self.wishes.send(Wish::Once(sender)).await;
+        let _ = self.wishes.send(SurveyRequest::Once(sender)).await;
         state.await.map_err(|_| stopping())
     }
 
@@ -130,7 +130,7 @@ async fn follow(stage: Stage, arrival: &Arrival) -> Result<Response, Refusal> {
     let hang_up = Arc::clone(&arrival.hang_up);
     let viewer = Viewer { states, hang_up };
     // As above.
-    let _ = stage.wishes.send(Wish::Follow(viewer)).await;
+    let _ = stage.wishes.send(SurveyRequest::Follow(viewer)).await;
     let events = unfold((unread, place), async |(mut unread, place)| {
         let state: Bytes = unread.recv().await?;
         let event = [b"data: ", &*state, b"\n\n"].concat();

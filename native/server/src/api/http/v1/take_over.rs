@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use otterkeeper_api::take_over::{TakeOver, TakeOverQuery};
-use otterkeeper_node::lifecycle::{Input, Wish};
+use otterkeeper_node::lifecycle::{Input, TakeOverRequest};
 
 use crate::api::http::input::Params;
 use crate::api::http::refusal::Refusal;
@@ -18,15 +18,15 @@ pub(in crate::api::http) async fn request(
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async move |site, node| {
         let wish = if query.zookeeper_lost {
-            Wish::Forced
+            TakeOverRequest::Forced
         } else {
-            Wish::Requested
+            TakeOverRequest::Requested
         };
         let consent = Input::AcceptLoginLoss(query.accept_login_loss);
         site.peers.lifecycle().tell_and_wait(consent).await;
         site.peers
             .lifecycle()
-            .tell_and_wait(Input::Wish(wish))
+            .tell_and_wait(Input::TakeOverRequest(wish))
             .await;
         let mut report = reply(site.peers.lifecycle().take_over())?;
         let memory = node.with_view(|view| memory::usage(site.peers.budget(), view));
@@ -41,7 +41,7 @@ pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async |site, node| {
-        let wish = Input::Wish(Wish::Withdrawn);
+        let wish = Input::TakeOverRequest(TakeOverRequest::Withdrawn);
         site.peers.lifecycle().tell_and_wait(wish).await;
         let report = site.peers.lifecycle().take_over();
         // A provisional cluster has never taken over.

@@ -9,7 +9,7 @@ use crate::i18n::Word;
 use crate::state::claims::election::{Ballot, StepDown};
 use crate::state::observed::last_move::{LastMove, MoveKind, write_of};
 use crate::state::observed::majority::working_leader;
-use crate::state::{Deed, Model, new_role, together, votes};
+use crate::state::{Model, ObservedAction, new_role, together, votes};
 
 /// For how long a move that is beside the point takes the headline. Time slows down to match.
 const ASIDE: Span = Span::from_ms(2);
@@ -82,7 +82,7 @@ impl Model {
         let ballot = self.ballot().filter(|_| !self.shows_tree());
         let (cluster, words) = (self.cluster(), &self.words);
         let killed = match self.chronicle().cause {
-            Some((Deed::Killed(id), _)) if cluster.member(id).is_none() => Some(id),
+            Some((ObservedAction::Killed(id), _)) if cluster.member(id).is_none() => Some(id),
             _ => None,
         };
         let end = self.step_down_since_move();

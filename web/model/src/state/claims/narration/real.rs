@@ -6,7 +6,7 @@ use otterkeeper_sim::sim::SimAction;
 use super::Narration;
 use crate::i18n::Word;
 use crate::state::claims::headline::Move;
-use crate::state::{Deed, Model};
+use crate::state::{Model, ObservedAction};
 
 impl Model {
     /// The lines while there is a leader that can commit.
@@ -25,9 +25,9 @@ impl Model {
         let cause = election.and_then(|won| won.after).map(|(deed, _)| deed);
         let key = match chronicle.last {
             // The page only samples real nodes, so it cannot time their election.
-            Some(Deed::Killed(_)) if cause == chronicle.last => "news-took-over",
+            Some(ObservedAction::Killed(_)) if cause == chronicle.last => "news-took-over",
             None if dev.is_some() => "news-first-real",
-            Some(Deed::Healed) if self.is_whole() => "news-whole",
+            Some(ObservedAction::Healed) if self.is_whole() => "news-whole",
             _ => "news-leads",
         };
         let demo = dev.and_then(|dev| dev.demo.as_ref());
