@@ -128,9 +128,9 @@ struct Least {
 /// Where an item lies in a map, until an item is inserted or removed. It saves a second search. It holds the slot in the
 /// page of each level, the root's in the lowest bits.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct Place(pub(crate) u64);
+pub(crate) struct Position(pub(crate) u64);
 
-impl Place {
+impl Position {
     /// The slot at this level, counted from the root.
     const fn slot(self, level: u32) -> usize {
         (self.0 >> (level * SLOT_BITS)) as usize % PAGE
@@ -174,19 +174,23 @@ impl<T: Item> Map<T> {
     }
 
     /// The item with this key, and its place.
-    pub(crate) fn find(&self, key: Key<'_>) -> Option<(Place, &T)> {
+    pub(crate) fn find(&self, key: Key<'_>) -> Option<(Position, &T)> {
         self.last(key, Ordering::is_le)
             .filter(|(_, item)| item.key() == key)
     }
 
     /// The last item whose key is `before` this one, and its place.
     #[inline]
-    pub(crate) fn last(&self, key: Key<'_>, before: fn(Ordering) -> bool) -> Option<(Place, &T)> {
+    pub(crate) fn last(
+        &self,
+        key: Key<'_>,
+        before: fn(Ordering) -> bool,
+    ) -> Option<(Position, &T)> {
         self.root.last(0, key, before)
     }
 
     /// The item at a place. After an insert or a removal, that can be any item, or none.
-    pub(crate) fn at(&self, place: Place) -> Option<&T> {
+    pub(crate) fn at(&self, place: Position) -> Option<&T> {
         let mut node = &*self.root;
         for level in 0..HEIGHT {
             match node {
@@ -198,7 +202,7 @@ impl<T: Item> Map<T> {
     }
 
     /// Changes the item at a place that a search has returned. The change must keep the key.
-    pub(crate) fn update<R>(&mut self, place: Place, change: impl FnOnce(&mut T) -> R) -> R {
+    pub(crate) fn update<R>(&mut self, place: Position, change: impl FnOnce(&mut T) -> R) -> R {
         update(&mut self.root, place, change).0
     }
 
@@ -379,7 +383,7 @@ impl<'a, T> Iterator for Items<'a, T> {
 /// Returns the result of the change, and the item's weight before and after it.
 fn update<T: Item, R>(
     node: &mut Arc<Node<T>>,
-    place: Place,
+    place: Position,
     change: impl FnOnce(&mut T) -> R,
 ) -> (R, Weight, Weight) {
     match Arc::make_mut(node) {
@@ -390,7 +394,7 @@ fn update<T: Item, R>(
         }
         Node::Inner(page) => {
             let branch = &mut page.items[place.slot(0)];
-            let below = Place(place.0 >> SLOT_BITS);
+            let below = Position(place.0 >> SLOT_BITS);
             let (result, before, after) = update(&mut branch.child, below, change);
             branch.weight = branch.weight + after - before;
             (result, before, after)
@@ -477,11 +481,16 @@ impl<T: Item> Node<T> {
         }
     }
 
-    fn last(&self, level: u32, key: Key<'_>, before: fn(Ordering) -> bool) -> Option<(Place, &T)> {
+    fn last(
+        &self,
+        level: u32,
+        key: Key<'_>,
+        before: fn(Ordering) -> bool,
+    ) -> Option<(Position, &T)> {
         match self {
             Self::Leaf(page) => {
                 let slot = page.rank(key, before).checked_sub(1)?;
-                Some((Place(0).with(level, slot), &page.items[slot]))
+                Some((Position(0).with(level, slot), &page.items[slot]))
             }
             // A child that has lost its first items can start after the key.
             Self::Inner(page) => (0..=page.slot(key)).rev().find_map(|slot| {

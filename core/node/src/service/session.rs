@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
-use crate::base::map::{Item, Key, Map, Place};
+use crate::base::map::{Item, Key, Map, Position};
 use crate::request::{Error, Response};
 use crate::service::command::Origin;
 
@@ -41,7 +41,7 @@ pub struct Session {
 pub(crate) struct Sessions {
     live: Map<Live>,
     /// Where the session of the last write was found. The next write is often of the same session.
-    last_found: Place,
+    last_found: Position,
     /// The last ticket of each incarnation of each node, in order of appearance. There are a few for each
     /// member, so a change copies them all.
     incarnations: Arc<Vec<Origin>>,
@@ -71,7 +71,7 @@ impl Sessions {
     pub(crate) fn new() -> Self {
         Self {
             live: Map::new(),
-            last_found: Place::default(),
+            last_found: Position::default(),
             incarnations: Arc::default(),
             revoked: Arc::default(),
             digest: 0,

@@ -30,7 +30,7 @@ mod znodes;
 
 pub(crate) use record::{Facts, Lifetime, Owned, Record};
 pub use znode::Znode;
-pub(crate) use znodes::Place;
+pub(crate) use znodes::ZnodePosition;
 use znodes::Znodes;
 
 pub(crate) type Retired = map::Retired<block::Block>;
@@ -119,7 +119,7 @@ impl Tree {
     }
 
     /// The znode at `path`, and its place.
-    pub(crate) fn find(&self, path: &str) -> Option<(Place, Znode<'_>)> {
+    pub(crate) fn find(&self, path: &str) -> Option<(ZnodePosition, Znode<'_>)> {
         self.znodes.find(path)
     }
 
@@ -397,7 +397,7 @@ impl Tree {
         all.skip_while(move |znode| after.is_some_and(|key| znode.compare(key).is_eq()))
     }
 
-    pub(crate) fn record_at(&self, place: Place) -> Option<Record> {
+    pub(crate) fn record_at(&self, place: ZnodePosition) -> Option<Record> {
         self.znodes.at(place).map(Znode::to_record)
     }
 
@@ -424,7 +424,7 @@ impl Tree {
     }
 
     /// Changes the znode that `find` has found at `place`, but not its access control list.
-    pub(crate) fn change(&mut self, place: Place, facts: &Facts, edit: Edit<'_>) {
+    pub(crate) fn change(&mut self, place: ZnodePosition, facts: &Facts, edit: Edit<'_>) {
         let (slot, buffer) = (place.slot, &mut self.buffer);
         let (before, after, outgrown) = self.znodes.blocks.update(place.block, |block| {
             let kept = |block| Znode { block, slot }.data();

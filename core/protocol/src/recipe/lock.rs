@@ -88,7 +88,7 @@ pub enum LockEvent {
 
 /// The contender's own znode.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Place {
+struct OwnZnode {
     name: String,
     token: Index,
 }
@@ -105,11 +105,11 @@ enum State {
     /// These znodes have the contender's name, and the owner of the first is being read.
     Examining(Vec<String>),
     /// The contenders are being listed to find the nearest lower number.
-    Listing(Place),
+    Listing(OwnZnode),
     /// The znode at this path comes first; it is being looked for and watched.
-    Looking(Place, String),
-    Waiting(Place, String),
-    Held(Place),
+    Looking(OwnZnode, String),
+    Waiting(OwnZnode, String),
+    Held(OwnZnode),
     Deleting(String),
     /// The session is ending. The recipe continues in the next one.
     Stopped,
@@ -254,7 +254,7 @@ impl Lock {
     }
 
     /// Continues when the contender's znode exists.
-    fn list(&mut self, place: Place, out: &mut Out<LockEvent>) {
+    fn list(&mut self, place: OwnZnode, out: &mut Out<LockEvent>) {
         if self.wanted {
             // Without a watch, because later contenders do not matter.
             out.ask(read(ReadKind::Children, self.path.clone(), false));
@@ -271,7 +271,7 @@ impl Lock {
     }
 
     /// Acquires the lock, or looks for the contender that comes first.
-    fn listed(&mut self, place: Place, names: &[String], out: &mut Out<LockEvent>) {
+    fn listed(&mut self, place: OwnZnode, names: &[String], out: &mut Out<LockEvent>) {
         if !self.wanted {
             return self.delete(place.name, out);
         }
@@ -362,7 +362,7 @@ impl Steps for Lock {
             (State::Creating, Answer::Yes(Response::Created { path, stat })) => {
                 let token = stat.map_or(Index(0), |stat| stat.czxid);
                 let name = path.rsplit('/').next().unwrap_or_default().into();
-                self.list(Place { name, token }, out);
+                self.list(OwnZnode { name, token }, out);
             }
             (State::Creating, Answer::No(Error::NoNode)) => {
                 self.state = State::Ensuring(Ensure::begin_as(&self.path, self.path_mode, out));
@@ -387,7 +387,7 @@ impl Steps for Lock {
                 let name = names.swap_remove(0);
                 if stat.ephemeral_owner == self.session {
                     let token = stat.czxid;
-                    self.list(Place { name, token }, out);
+                    self.list(OwnZnode { name, token }, out);
                 } else {
                     self.examine(names, out);
                 }
@@ -488,7 +488,7 @@ mod tests {
 
     #[test]
     fn a_wait_can_be_turned_into_a_try() {
-        let place = Place {
+        let place = OwnZnode {
             name: "own".into(),
             token: Index(2),
         };

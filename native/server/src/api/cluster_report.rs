@@ -10,7 +10,7 @@ mod report;
 mod survey;
 mod top;
 pub(crate) mod warm_up;
-mod watch_place;
+mod watch_cursor;
 
 use core::cell::RefCell;
 use core::time::Duration;
@@ -39,7 +39,7 @@ pub(crate) use self::report::{
 };
 pub(crate) use self::survey::{Survey, SurveyRequest, Viewer};
 pub(crate) use self::top::top;
-pub(crate) use self::watch_place::WatchPlace;
+pub(crate) use self::watch_cursor::WatchListCursor;
 
 /// Time in which a member answers a question that needs a search.
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);

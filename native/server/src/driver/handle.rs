@@ -29,7 +29,7 @@ use super::changes::RoleChanges;
 use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::ledger::Ledger;
-use super::limits::{Addresses, ClientLimits, Place};
+use super::limits::{Addresses, ClientLimits, ConnectionPermit};
 use super::traits::{ClientSink, PeerProbe};
 use crate::net::throttle::Turns;
 use crate::os::clock::Clock;
@@ -143,7 +143,7 @@ pub(super) struct Queues {
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
     /// Absent for the session of an HTTP request.
-    pub(super) place: Option<Place>,
+    pub(super) place: Option<ConnectionPermit>,
     pub(super) opened: Instant,
     pub(super) meter: Meter,
     _uncounted: Option<Rc<()>>,
@@ -344,7 +344,7 @@ impl NodeHandle {
         &self,
         address: String,
         sink: Box<dyn ClientSink>,
-        place: Option<Place>,
+        place: Option<ConnectionPermit>,
     ) -> ConnId {
         let mut clients = self.0.clients.borrow_mut();
         let mut queues = self.0.queues.borrow_mut();

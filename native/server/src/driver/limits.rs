@@ -35,7 +35,7 @@ impl Default for ClientLimits {
 pub(super) struct Addresses(Rc<RefCell<BTreeMap<IpAddr, u32>>>);
 
 /// One connection of an address. It counts until it is dropped.
-pub(super) struct Place {
+pub(super) struct ConnectionPermit {
     addresses: Addresses,
     address: Option<IpAddr>,
 }
@@ -47,19 +47,19 @@ impl Addresses {
         count.unwrap_or(0)
     }
 
-    pub(super) fn take_place(&self, address: &str) -> Place {
+    pub(super) fn take_place(&self, address: &str) -> ConnectionPermit {
         let address = ip_of(address);
         if let Some(ip) = address {
             *self.0.borrow_mut().entry(ip).or_default() += 1;
         }
-        Place {
+        ConnectionPermit {
             addresses: self.clone(),
             address,
         }
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let Some(ip) = self.address else {
             return;

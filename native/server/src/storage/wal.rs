@@ -58,7 +58,7 @@ mod segment;
 
 pub use self::recover::WalError;
 
-use self::layout::{HEADER, Place, Record, SECTOR, State};
+use self::layout::{HEADER, LogPosition, Record, SECTOR, State};
 use self::mark::Mark;
 use self::segment::{Attempt, FREE_SEGMENTS, Preparation, Prepared};
 
@@ -102,13 +102,13 @@ pub struct Wal<F: Files> {
     closed: VecDeque<(u64, Index)>,
     current: F::File,
     /// End of the last group, where the next one is written.
-    end: Place,
+    end: LogPosition,
     /// Length of the current segment in bytes.
     capacity: u64,
     /// Highest index of an entry in the current segment.
     highest: Index,
     /// End of the last group that has been synced.
-    synced: Place,
+    synced: LogPosition,
     mark: Mark<F>,
     state: State,
     /// Number of segments at the front of `closed` that hold no needed entry.
@@ -290,7 +290,7 @@ impl<F: Files> Wal<F> {
             self.next_segment()?;
         } else {
             let group = layout::begin_group(&mut self.buffer);
-            let Place { generation, .. } = self.end;
+            let LogPosition { generation, .. } = self.end;
             layout::end_group(&mut self.buffer, group, self.salt, generation, self.synced);
         }
         self.write_buffer()?;
@@ -372,7 +372,7 @@ impl<F: Files> Wal<F> {
         self.closed.push_back((self.end.generation, self.highest));
         self.capacity = next.length()?;
         self.current = next;
-        self.end = Place {
+        self.end = LogPosition {
             generation: self.end.generation + 1,
             offset: 0,
         };

@@ -115,7 +115,7 @@ pub(crate) struct PlaceArgs {
 }
 
 /// A member's number and data directory.
-pub(crate) struct Place {
+pub(crate) struct MemberDirectory {
     id: NodeId,
     pub(crate) data: PathBuf,
 }
@@ -149,7 +149,7 @@ impl PlaceArgs {
         self.files.merge(flags, ZooCfg::place)
     }
 
-    pub(crate) fn place(&self) -> anyhow::Result<Place> {
+    pub(crate) fn place(&self) -> anyhow::Result<MemberDirectory> {
         let (settings, _) = self.settings()?;
         let listed = settings.given("id").and_then(|id| id.parse().ok());
         let id = self.id.or(listed.filter(|id| *id <= NodeId::MAX_SERVER_ID));
@@ -158,7 +158,7 @@ impl PlaceArgs {
             .clone()
             .or(settings.given("data").map(PathBuf::from));
         match (id, data) {
-            (Some(id), Some(data)) => Ok(Place {
+            (Some(id), Some(data)) => Ok(MemberDirectory {
                 id: NodeId::of_server(id),
                 data,
             }),
@@ -167,7 +167,7 @@ impl PlaceArgs {
     }
 }
 
-impl Place {
+impl MemberDirectory {
     /// Writes a new cluster of this one member.
     pub(crate) fn found(&self, intent: Intent, inheritance: Inheritance) -> anyhow::Result<Uid> {
         let owner = || {

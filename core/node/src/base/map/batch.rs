@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 use core::hint::black_box;
 
 use super::trie::Trie;
-use super::{Item, Key, Map, Node, Place};
+use super::{Item, Key, Map, Node, Position};
 
 struct Search<'a, 'k, T> {
     key: Key<'k>,
     node: &'a Node<T>,
-    place: Place,
+    place: Position,
     /// The slot of the nearest key in `node`, and that key.
     slot: usize,
     nearest: Key<'a>,
@@ -18,14 +18,14 @@ struct Search<'a, 'k, T> {
 
 impl<T: Item> Map<T> {
     /// For each key, the last item at or before it, unless that item is in an earlier leaf.
-    pub(crate) fn guess_all(&self, keys: &[Key<'_>]) -> Vec<Option<(Place, &T)>> {
+    pub(crate) fn guess_all(&self, keys: &[Key<'_>]) -> Vec<Option<(Position, &T)>> {
         if self.is_empty() {
             return alloc::vec![None; keys.len()];
         }
         let mut searches = Vec::from_iter(keys.iter().map(|&key| Search {
             key,
             node: &*self.root,
-            place: Place(0),
+            place: Position(0),
             slot: 0,
             nearest: Key::least(0),
         }));

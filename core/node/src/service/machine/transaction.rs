@@ -21,7 +21,7 @@ use crate::service::acl;
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
 use crate::service::quota::{self, Limits, Usage};
-use crate::service::tree::{Edit, Facts, Lifetime, Place, Record, Tree};
+use crate::service::tree::{Edit, Facts, Lifetime, Record, Tree, ZnodePosition};
 use crate::service::znode_write::{AskedAcl, ZnodeOp};
 
 /// The changes of the tree by one log entry.
@@ -357,7 +357,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// A znode's metadata as this transaction has left it, and its place unless that is deferred.
-    fn find(&self, path: &str) -> Option<(Option<Place>, Facts)> {
+    fn find(&self, path: &str) -> Option<(Option<ZnodePosition>, Facts)> {
         if let Some(facts) = self.deferred.as_ref().and_then(|all| all.get(path)) {
             return Some((None, *facts));
         }
@@ -366,7 +366,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// Changes the metadata that `find` has returned, but not the access control list.
-    fn set_facts(&mut self, path: &str, place: Option<Place>, facts: Facts) {
+    fn set_facts(&mut self, path: &str, place: Option<ZnodePosition>, facts: Facts) {
         let is_flawed = Flaw::ParentCopiedPerChild.is(self.tree.flaw);
         match (place, &mut self.deferred) {
             (Some(_), Some(deferred)) if !is_flawed => drop(deferred.insert(path.into(), facts)),
@@ -417,7 +417,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// Like `remove`, given what `find` has returned for the parent.
-    fn remove_child(&mut self, path: &str, parent: Option<(Option<Place>, Facts)>) {
+    fn remove_child(&mut self, path: &str, parent: Option<(Option<ZnodePosition>, Facts)>) {
         let parent_path = path::parent(path);
         let mut parent_acl = 0;
         if let Some((place, mut parent)) = parent {
@@ -497,7 +497,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// Changes a znode whose path and access control list stay.
-    fn change(&mut self, place: Place, facts: &Facts, edit: Edit<'_>) {
+    fn change(&mut self, place: ZnodePosition, facts: &Facts, edit: Edit<'_>) {
         if let Some(journal) = &mut self.journal {
             journal.extend(self.tree.record_at(place).map(Undo::Put));
         }

@@ -7,7 +7,7 @@ use alloc::sync::Arc;
 use core::iter;
 use core::sync::atomic::{AtomicU64, Ordering};
 
-use crate::base::map::Place;
+use crate::base::map::Position;
 
 /// How many places are kept: as many as fit into the processor's first cache.
 const GUESSES: usize = 4_096;
@@ -47,13 +47,13 @@ impl Guesses {
 }
 
 impl Guess<'_> {
-    pub(super) fn place(&self) -> Option<Place> {
+    pub(super) fn place(&self) -> Option<Position> {
         let kept = self.kept.load(Ordering::Relaxed);
         let is_ours = kept >> PLACE_BITS == self.mark;
-        is_ours.then_some(Place(kept & ((1 << PLACE_BITS) - 1)))
+        is_ours.then_some(Position(kept & ((1 << PLACE_BITS) - 1)))
     }
 
-    pub(super) fn keep(&self, place: Place) {
+    pub(super) fn keep(&self, place: Position) {
         if place.0 >> PLACE_BITS == 0 {
             let kept = self.mark << PLACE_BITS | place.0;
             self.kept.store(kept, Ordering::Relaxed);

@@ -21,13 +21,13 @@ pub(super) struct Znodes {
     len: usize,
     guesses: Guesses,
     /// The block of the last insert or removal. The next one is often there too.
-    recent: map::Place,
+    recent: map::Position,
 }
 
 /// Where a znode is, until the tree changes. It saves a second search.
 #[derive(Clone, Copy)]
-pub(crate) struct Place {
-    pub(super) block: map::Place,
+pub(crate) struct ZnodePosition {
+    pub(super) block: map::Position,
     pub(super) slot: usize,
 }
 
@@ -36,11 +36,11 @@ impl Znodes {
         self.len
     }
 
-    pub(super) fn find(&self, path: &str) -> Option<(Place, Znode<'_>)> {
+    pub(super) fn find(&self, path: &str) -> Option<(ZnodePosition, Znode<'_>)> {
         let hash = hash::of_bytes(path.as_bytes());
         let within = |place, block| {
             let slot = Block::find(block, path.as_bytes(), hash)?;
-            Some((Place { block: place, slot }, Znode { block, slot }))
+            Some((ZnodePosition { block: place, slot }, Znode { block, slot }))
         };
         let guess = self.guesses.of(hash);
         let guessed = guess.as_ref().and_then(Guess::place);
@@ -78,7 +78,7 @@ impl Znodes {
         }
     }
 
-    pub(super) fn at(&self, place: Place) -> Option<Znode<'_>> {
+    pub(super) fn at(&self, place: ZnodePosition) -> Option<Znode<'_>> {
         Some(Znode {
             block: self.blocks.at(place.block)?,
             slot: place.slot,
@@ -86,7 +86,7 @@ impl Znodes {
     }
 
     /// The block in which this key belongs.
-    fn block_for(&self, key: Key<'_>) -> Option<(map::Place, &Block)> {
+    fn block_for(&self, key: Key<'_>) -> Option<(map::Position, &Block)> {
         let found = self.blocks.last(key, Ordering::is_le);
         found.filter(|(_, block)| block.key().first == key.first)
     }
@@ -94,9 +94,9 @@ impl Znodes {
     /// Like [`Self::block_for`], but without a search if the guessed or the recent block is right.
     fn block_near(
         &self,
-        guessed: Option<map::Place>,
+        guessed: Option<map::Position>,
         key: Key<'_>,
-    ) -> Option<(map::Place, &Block)> {
+    ) -> Option<(map::Position, &Block)> {
         let spanning = |place| Some((place, self.blocks.at(place).filter(|it| it.spans(key))?));
         guessed
             .and_then(spanning)
@@ -169,7 +169,11 @@ impl Znodes {
         self.guesses.grown(self.len);
     }
 
-    pub(super) fn remove(&mut self, Place { block: place, slot }: Place, data_len: usize) {
+    pub(super) fn remove(
+        &mut self,
+        ZnodePosition { block: place, slot }: ZnodePosition,
+        data_len: usize,
+    ) {
         self.blocks
             .update(place, |it| it.remove(slot..slot + 1, data_len));
         self.len -= 1;

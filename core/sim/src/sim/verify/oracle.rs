@@ -25,7 +25,7 @@ pub(crate) use self::marks::{
 
 use self::authors::{Authors, Sent};
 use self::expirables::Expirables;
-use self::marks::{Mark, Place, parse_item, parse_mark, place};
+use self::marks::{Mark, Target, parse_item, parse_mark, place};
 use self::permits::Permits;
 use self::queue::{Item, Queue};
 use self::sessions::Sessions;
@@ -412,7 +412,7 @@ impl Oracle {
     }
 
     /// The change at `changed` was still the latest one of its znode at `zxid`.
-    fn observe(&mut self, place: Place, changed: Index, zxid: Index, state: State) -> Verdict {
+    fn observe(&mut self, place: Target, changed: Index, zxid: Index, state: State) -> Verdict {
         let judged = self.znodes.observe(place, changed, zxid, state)?;
         match state {
             State::There {
@@ -423,7 +423,7 @@ impl Oracle {
     }
 
     /// A write with this mark took effect at `zxid`, and so did all other operations of its request.
-    fn happened(&mut self, mark: Mark, zxid: Index, seen: Option<Place>) -> Verdict {
+    fn happened(&mut self, mark: Mark, zxid: Index, seen: Option<Target>) -> Verdict {
         let places = self.authors.happened(mark, zxid)?;
         for place in places.into_iter().filter(|place| Some(*place) != seen) {
             let state = State::There {

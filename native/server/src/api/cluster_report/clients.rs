@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 
-use super::watch_place::WatchPlace;
+use super::watch_cursor::WatchListCursor;
 use super::{Question, ask_all};
 use crate::peer::Peers;
 
@@ -38,7 +38,7 @@ pub(crate) struct SessionFilter {
 pub(crate) struct WatchFilter {
     /// Only those after this one.
     #[serde(default)]
-    pub(crate) after: Option<WatchPlace>,
+    pub(crate) after: Option<WatchListCursor>,
     /// So many at most.
     pub(crate) limit: usize,
     /// Only on this znode and on those below it.
@@ -87,7 +87,7 @@ struct Session {
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Watch {
     #[serde(flatten)]
-    place: WatchPlace,
+    place: WatchListCursor,
     address: String,
 }
 
@@ -159,7 +159,7 @@ pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> api::Watches 
     let (parts, missing) = ask_all(peers, members(peers), &Question::Watches(filter)).await;
     let mut all = Vec::new();
     // A member that has cut its list knows nothing of what comes after its end.
-    let mut end: Option<WatchPlace> = None;
+    let mut end: Option<WatchListCursor> = None;
     for (member, part) in parts {
         let part: Found<Watch> = serde_json::from_value(part).unwrap_or_default();
         if let Some(last) = part.items.last().filter(|_| part.more) {
@@ -332,7 +332,7 @@ impl Present {
                 found.more = true;
                 break;
             }
-            let place = WatchPlace {
+            let place = WatchListCursor {
                 path: path.to_owned(),
                 session,
                 kind: kind.to_owned(),

@@ -22,7 +22,7 @@ use otterkeeper_node::request::{self, Read};
 use tokio::time::{Sleep, sleep};
 
 use super::arrival::Arrival;
-use super::limits::{Limits, Place, Waiting};
+use super::limits::{Limits, RequestPermit, Waiting};
 use super::metered::Meter;
 use super::refusal::Refusal;
 use crate::driver::Account;
@@ -68,7 +68,7 @@ struct InProgress {
     head_bytes: usize,
     /// Absent until the head is admitted.
     access: Option<Access>,
-    place: Option<Place>,
+    place: Option<RequestPermit>,
     /// Whether an administrator or a member sent it.
     is_exempt: bool,
     waiting: Option<Waiting>,

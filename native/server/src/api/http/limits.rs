@@ -22,7 +22,7 @@ pub(super) struct Limits {
 }
 
 /// A request in progress. It counts until it is dropped.
-pub(super) struct Place(Rc<Limits>, IpAddr);
+pub(super) struct RequestPermit(Rc<Limits>, IpAddr);
 
 /// The buffers of a connection whose request is waiting. They count until it is dropped.
 pub(super) struct Waiting(Rc<Limits>, usize);
@@ -45,7 +45,7 @@ impl Limits {
         node: &NodeHandle,
         address: SocketAddr,
         subject: Option<Arc<str>>,
-    ) -> Result<Place, Refusal> {
+    ) -> Result<RequestPermit, Refusal> {
         let limits = HttpLimits {
             in_progress: node.connection_limit(),
             per_address: node.limits().connections_per_address as usize,
@@ -57,7 +57,7 @@ impl Limits {
             .borrow_mut()
             .admit(ip, subject, limits, node.now());
         admitted.map_err(|refusal| explain(refusal, node, address))?;
-        Ok(Place(Rc::clone(self), ip))
+        Ok(RequestPermit(Rc::clone(self), ip))
     }
 
     /// Lets a connection with buffers of this size wait, if the budget has room for that.
@@ -68,7 +68,7 @@ impl Limits {
     }
 }
 
-impl Drop for Place {
+impl Drop for RequestPermit {
     fn drop(&mut self) {
         self.0.requests.borrow_mut().finish(self.1);
     }

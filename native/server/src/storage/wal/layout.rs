@@ -21,7 +21,7 @@ pub(super) const HEADER: usize = 32;
 
 /// A position in the log. Positions are ordered as the log grows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
-pub(super) struct Place {
+pub(super) struct LogPosition {
     pub(super) generation: u64,
     pub(super) offset: u64,
 }
@@ -115,7 +115,7 @@ pub(super) fn end_group(
     start: usize,
     salt: u64,
     generation: u64,
-    synced: Place,
+    synced: LogPosition,
 ) {
     let group = &mut out[start..];
     let length = u32::try_from(group.len()).expect("a segment is smaller than 4 GiB");
@@ -132,7 +132,7 @@ pub(super) fn end_group(
 /// A group with a valid checksum.
 pub(super) struct Group<'a> {
     /// End of the synced part of the log when the group was written.
-    pub(super) synced: Place,
+    pub(super) synced: LogPosition,
     pub(super) records: &'a [u8],
     /// Length of the group on disk in bytes, padding included.
     pub(super) padded: usize,
@@ -150,7 +150,7 @@ pub(super) fn read_group(bytes: &[u8], salt: u64, generation: u64) -> Option<Gro
         return None;
     }
     Some(Group {
-        synced: Place {
+        synced: LogPosition {
             generation: u64_at(header, 16),
             offset: u64_at(header, 24),
         },
@@ -475,7 +475,7 @@ mod tests {
 
     #[test]
     fn a_flipped_bit_spoils_its_group() {
-        let place = Place {
+        let place = LogPosition {
             generation: 7,
             offset: 512,
         };

@@ -11,7 +11,7 @@
 
 use std::io;
 
-use super::layout::{Place, checksum, u64_at};
+use super::layout::{LogPosition, checksum, u64_at};
 use crate::storage::files::{File, Files, is_bad_block};
 
 const NAME: &str = "synced.mark";
@@ -19,7 +19,7 @@ const VERSION: u32 = 1;
 const BYTES: usize = 24;
 
 /// The position that the mark names, if there is a usable one.
-pub(super) fn read<F: Files>(files: &F, salt: u64) -> Option<Place> {
+pub(super) fn read<F: Files>(files: &F, salt: u64) -> Option<LogPosition> {
     let why = match files.open(NAME).and_then(|file| file.read_all()) {
         Ok(bytes) => match decode(&bytes, salt) {
             Some(place) => return Some(place),
@@ -32,7 +32,7 @@ pub(super) fn read<F: Files>(files: &F, salt: u64) -> Option<Place> {
     None
 }
 
-fn encode(place: Place, salt: u64) -> [u8; BYTES] {
+fn encode(place: LogPosition, salt: u64) -> [u8; BYTES] {
     let mut bytes = [0; BYTES];
     bytes[4..8].copy_from_slice(&VERSION.to_le_bytes());
     bytes[8..16].copy_from_slice(&place.generation.to_le_bytes());
@@ -42,9 +42,9 @@ fn encode(place: Place, salt: u64) -> [u8; BYTES] {
     bytes
 }
 
-fn decode(bytes: &[u8], salt: u64) -> Option<Place> {
+fn decode(bytes: &[u8], salt: u64) -> Option<LogPosition> {
     let bytes: &[u8; BYTES] = bytes.first_chunk()?;
-    let place = Place {
+    let place = LogPosition {
         generation: u64_at(bytes, 8),
         offset: u64_at(bytes, 16),
     };
@@ -75,14 +75,14 @@ impl<F: Files> Mark<F> {
     }
 
     /// Records a position up to which the log is already durable. Does not sync.
-    pub(super) fn set(&mut self, synced: Place) {
+    pub(super) fn set(&mut self, synced: LogPosition) {
         let bytes = encode(synced, self.salt);
         let written = self.file().and_then(|file| file.write_at(0, &bytes));
         self.report(written);
     }
 
     /// Rewrites the mark unless its file names this position. Returns whether it did.
-    pub(super) fn repair(&mut self, synced: Place) -> bool {
+    pub(super) fn repair(&mut self, synced: LogPosition) -> bool {
         let is_sound = match self.files.read_uncached(NAME) {
             Ok(bytes) => decode(&bytes, self.salt) == Some(synced),
             Err(error) if is_bad_block(&error) => {
@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn a_mark_of_another_version_is_ignored() {
-        let place = Place {
+        let place = LogPosition {
             generation: 2,
             offset: 512,
         };

@@ -10,7 +10,7 @@ use otterkeeper_node::base::id::Index;
 use otterkeeper_node::node::reaches_mark;
 use otterkeeper_node::raft::message::Entry;
 
-use super::layout::{self, Place, Record, SECTOR, State};
+use super::layout::{self, LogPosition, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, generations, segment_name};
 use super::{IfAbsent, freed, mark};
 use crate::storage::files::{File, Files, is_bad_block};
@@ -80,7 +80,7 @@ struct Segments<F> {
     /// Segments after `last`: prepared ones, or the rest of a torn tail.
     unused: Vec<Segment<F>>,
     /// End of the last readable group.
-    end: Place,
+    end: LogPosition,
 }
 
 /// What recovery finds, and the files to continue with.
@@ -91,7 +91,7 @@ pub(super) struct Opened<F: Files> {
     /// A prepared segment, if there is one.
     pub(super) next: Option<F::File>,
     /// End of the last group.
-    pub(super) end: Place,
+    pub(super) end: LogPosition,
     /// Highest index of an entry in the current segment.
     pub(super) highest: Index,
     pub(super) state: State,
@@ -172,7 +172,7 @@ fn read_segments<F: Files>(
             .collect(),
         last: None,
         unused: Vec::new(),
-        end: Place {
+        end: LogPosition {
             generation: generations.first().copied().unwrap_or(1),
             offset: 0,
         },
@@ -237,7 +237,7 @@ impl<F: File> Segments<F> {
     }
 
     /// Checks that the log reaches the position up to which it was once synced.
-    fn check_mark(&self, mark: Place) -> Result<(), WalError> {
+    fn check_mark(&self, mark: LogPosition) -> Result<(), WalError> {
         // Without a readable group, `end` is only where a new log would begin.
         if reaches_mark(self.last.as_ref().map(|_| self.end), mark) {
             return Ok(());
@@ -326,7 +326,7 @@ fn load<F: Files>(files: &F, generation: u64) -> Result<Segment<F::File>, WalErr
 /// Groups that a segment holds after its first unreadable one, which lies at `from`.
 struct Survivors {
     /// The highest synced position that one of the groups names.
-    synced: Place,
+    synced: LogPosition,
     /// Offset of the group that names this position.
     at: usize,
     /// End of the last group, or `from` if there is none.
@@ -338,7 +338,7 @@ struct Survivors {
 
 fn survivors<F>(segment: &Segment<F>, from: u64, salt: u64) -> Survivors {
     let mut found = Survivors {
-        synced: Place {
+        synced: LogPosition {
             generation: 0,
             offset: 0,
         },
@@ -400,7 +400,7 @@ struct Replay {
     /// Whether an opening has been read.
     begun: bool,
     /// The last synced position that a group names.
-    synced: Place,
+    synced: LogPosition,
     /// Whether the last group is the one that closes a log.
     is_closed: bool,
 }
@@ -411,9 +411,9 @@ impl Replay {
         &mut self,
         segment: &Segment<F>,
         salt: u64,
-        end_before: Option<Place>,
-    ) -> Result<Place, WalError> {
-        let mut end = Place {
+        end_before: Option<LogPosition>,
+    ) -> Result<LogPosition, WalError> {
+        let mut end = LogPosition {
             generation: segment.generation,
             offset: 0,
         };

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind, Read};
 
 use otterkeeper_node::node::Records;
 
-use super::layout::{self, Place, SECTOR};
+use super::layout::{self, LogPosition, SECTOR};
 use super::segment::{length_of, segment_name};
 use super::{Next, Wal, may_pass};
 use crate::storage::files::{Files, lacks_descriptors};
@@ -13,7 +13,7 @@ use crate::storage::files::{Files, lacks_descriptors};
 #[derive(Clone, Copy, Debug)]
 pub struct Extent {
     first: u64,
-    synced: Place,
+    synced: LogPosition,
     /// The segment after the current one, which may not exist yet.
     spare: u64,
     salt: u64,
@@ -64,7 +64,7 @@ impl Extent {
             // Each segment says where the previous one ends. Newer ones have nothing synced yet.
             let is_synced = generation == synced.generation;
             let offset = if is_synced { synced.offset } else { 0 };
-            let (name, end) = (segment_name(generation), Place { generation, offset });
+            let (name, end) = (segment_name(generation), LogPosition { generation, offset });
             match open(&name, offset).and_then(|(file, length)| self.read(file, length, end)) {
                 Ok(previous) if is_synced => synced = previous,
                 Ok(_) => {}
@@ -85,7 +85,7 @@ impl Extent {
     }
 
     /// Reads a segment, verifies it up to `end`, and returns the end of the previous one.
-    fn read(&self, mut file: impl Read, length: u64, end: Place) -> io::Result<Place> {
+    fn read(&self, mut file: impl Read, length: u64, end: LogPosition) -> io::Result<LogPosition> {
         let damaged = |at| {
             io::Error::new(
                 ErrorKind::InvalidData,

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::raft::message::Entry;
 
-use super::layout::{self, Place, Reader, Record, SECTOR, State};
+use super::layout::{self, LogPosition, Reader, Record, SECTOR, State};
 use super::mark;
 use super::segment::{generations, segment_name};
 use crate::storage::bit_flip;
@@ -23,7 +23,7 @@ pub(in crate::storage) struct Remains {
     pub(in crate::storage) has_its_end: bool,
     pub(in crate::storage) notes: Vec<String>,
     state: State,
-    end: Place,
+    end: LogPosition,
     /// Whether something is unreadable since the last entry.
     follows_gap: bool,
     /// Whether the last group is the one that a clean stop writes.
@@ -51,7 +51,7 @@ impl Remains {
     fn read_segment(&mut self, bytes: &mut [u8], salt: u64, generation: u64) {
         let (mut at, name) = (0, segment_name(generation));
         while at < bytes.len() {
-            let place = Place {
+            let place = LogPosition {
                 generation,
                 offset: at as u64,
             };
@@ -68,7 +68,7 @@ impl Remains {
                 continue;
             };
             let previous = if at == 0 { group.synced } else { place };
-            if previous != self.end && (at > 0 || self.end != Place::default()) {
+            if previous != self.end && (at > 0 || self.end != LogPosition::default()) {
                 self.follows_gap = true;
                 self.notes
                     .push(format!("the log has a gap before byte {at} of log/{name}"));
@@ -81,7 +81,7 @@ impl Remains {
                 }
             }
             at += group.padded;
-            self.end = Place {
+            self.end = LogPosition {
                 generation,
                 offset: at as u64,
             };

@@ -5,7 +5,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::marks::{Mark, Place};
+use super::marks::{Mark, Target};
 use super::{Verdict, broken};
 use crate::base::id::Index;
 use crate::sim::cow_vec::CowVec;
@@ -18,7 +18,7 @@ const WRITES: u64 = 4_096;
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
     pub(super) tag: u64,
-    pub(super) places: Vec<Place>,
+    pub(super) places: Vec<Target>,
     /// Whether the write has several operations.
     pub(super) multi: bool,
     /// The latest zxid that any client had seen when the write was sent.
@@ -120,7 +120,7 @@ impl Authors {
 
     /// Checks that a write can have taken effect at `zxid`. Returns all places that the write changed, the
     /// first time that it is seen.
-    pub(super) fn happened(&mut self, mark: Mark, zxid: Index) -> Verdict<Vec<Place>> {
+    pub(super) fn happened(&mut self, mark: Mark, zxid: Index) -> Verdict<Vec<Target>> {
         let unknown = || {
             broken(
                 Property::ExactlyOnce,

@@ -42,13 +42,13 @@ pub(super) const fn of_number(first: u64) -> Key<'static> {
 
 /// A place in the tree that the workload uses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Place {
+pub(super) enum Target {
     Register(u64),
     Toggle(u64),
     Guarded(u64),
 }
 
-impl Place {
+impl Target {
     /// Whether the znode is never deleted.
     pub(super) const fn stays(self) -> bool {
         matches!(self, Self::Register(_) | Self::Guarded(_))
@@ -56,18 +56,20 @@ impl Place {
 }
 
 /// The place that a path names.
-pub(super) fn place(path: &str) -> Option<Place> {
+pub(super) fn place(path: &str) -> Option<Target> {
     let number = |text: &str| text.parse::<u64>().ok();
     if let Some(rest) = path.strip_prefix("/k") {
-        return number(rest).filter(|n| *n < REGISTERS).map(Place::Register);
+        return number(rest)
+            .filter(|n| *n < REGISTERS)
+            .map(Target::Register);
     }
     if let Some(rest) = path.strip_prefix("/a") {
-        return number(rest).filter(|n| *n < GUARDED).map(Place::Guarded);
+        return number(rest).filter(|n| *n < GUARDED).map(Target::Guarded);
     }
     path.strip_prefix("/t")
         .and_then(number)
         .filter(|n| *n < TOGGLES)
-        .map(Place::Toggle)
+        .map(Target::Toggle)
 }
 
 /// The part of a path below the queue.
@@ -93,7 +95,7 @@ pub(crate) fn mark_text(client: ClientId, tag: u64) -> String {
 
 /// Whether every client may read the znode.
 pub(crate) fn is_open_to_all(path: &str) -> bool {
-    !matches!(place(path), Some(Place::Guarded(_)))
+    !matches!(place(path), Some(Target::Guarded(_)))
 }
 
 /// The name of a user.

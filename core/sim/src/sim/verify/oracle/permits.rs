@@ -6,7 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::marks::{Mark, Place, USERS, of_mark, of_zxid, parse_mark, place, user_name};
+use super::marks::{Mark, Target, USERS, of_mark, of_zxid, parse_mark, place, user_name};
 use super::{Answered, Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
@@ -99,7 +99,7 @@ struct Lists {
 
 impl Lists {
     /// The list with this mark is this version.
-    fn name(&mut self, place: Place, mark: Mark, version: i32) -> Verdict {
+    fn name(&mut self, place: Target, mark: Mark, version: i32) -> Verdict {
         let same = |sent: &&Sent| sent.version == Some(version) && sent.mark != mark;
         if let Some(other) = self.sent.iter().find(same) {
             let text = format!(
@@ -128,7 +128,7 @@ impl Lists {
         self.reached.insert(Fact { at: zxid, version });
     }
 
-    fn show(&mut self, place: Place, zxid: Index, version: i32) -> Verdict {
+    fn show(&mut self, place: Target, zxid: Index, version: i32) -> Verdict {
         let (low, high) = (self.low(zxid), self.high(zxid));
         if version < low || high.is_some_and(|high| high < version) {
             let text = format!(
@@ -182,9 +182,9 @@ pub(super) struct Permits {
 }
 
 impl Permits {
-    fn of(&mut self, path: &str) -> Option<(Place, &mut Lists)> {
+    fn of(&mut self, path: &str) -> Option<(Target, &mut Lists)> {
         let place = place(path)?;
-        let Place::Guarded(number) = place else {
+        let Target::Guarded(number) = place else {
             return None;
         };
         let lists = self.lists.entry(number).or_default();
@@ -388,7 +388,7 @@ impl Permits {
 
 impl Lists {
     /// Checks that this version of the list permits what was done.
-    fn permitted(&self, place: Place, who: Option<u64>, wanted: u32, version: i32) -> Verdict {
+    fn permitted(&self, place: Target, who: Option<u64>, wanted: u32, version: i32) -> Verdict {
         let sent = self.sent.iter().find(|sent| sent.version == Some(version));
         match sent.filter(|sent| !sent.rights.permit(who, wanted)) {
             None => Ok(()),
@@ -405,7 +405,7 @@ impl Lists {
     /// Checks that a list that can have been in force from `low` up to `high` forbids what was refused.
     fn refused(
         &self,
-        place: Place,
+        place: Target,
         who: Option<u64>,
         wanted: u32,
         (low, high): (Index, Index),

@@ -6,7 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
-use super::marks::{Mark, Place, of_zxid};
+use super::marks::{Mark, Target, of_zxid};
 use super::{Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
@@ -81,33 +81,33 @@ impl History {
 
 #[derive(Clone, Default)]
 pub(super) struct Znodes {
-    histories: BTreeMap<Place, History>,
+    histories: BTreeMap<Target, History>,
     /// The number of changes that were dropped.
     pub(super) forgotten: u64,
 }
 
 impl Znodes {
-    fn of(&mut self, place: Place) -> &mut History {
+    fn of(&mut self, place: Target) -> &mut History {
         self.histories.entry(place).or_default()
     }
 
     /// A write was sent.
-    pub(super) fn sent(&mut self, place: Place) {
+    pub(super) fn sent(&mut self, place: Target) {
         self.of(place).writes += 1;
     }
 
     /// The znode is not checked from here on.
-    pub(super) fn wild(&mut self, place: Place) {
+    pub(super) fn wild(&mut self, place: Target) {
         self.of(place).wild = true;
     }
 
     /// A delete was acknowledged at `zxid`. The request was sent when `after` had been seen.
-    pub(super) fn deleted(&mut self, place: Place, after: Index, zxid: Index) {
+    pub(super) fn deleted(&mut self, place: Target, after: Index, zxid: Index) {
         self.of(place).deleted = Some((after, zxid));
     }
 
     /// Whether the znode surely existed at or before a zxid.
-    pub(super) fn was_there(&self, place: Place, zxid: Index) -> bool {
+    pub(super) fn was_there(&self, place: Target, zxid: Index) -> bool {
         self.histories.get(&place).is_some_and(|history| {
             let mut facts = history.facts.range(of_zxid(zxid));
             !history.wild && facts.any(|fact| fact.state != State::Gone)
@@ -115,7 +115,7 @@ impl Znodes {
     }
 
     /// The znode holds data that no client of the workload wrote.
-    pub(super) fn phantom(&self, place: Place, what: &str) -> Verdict {
+    pub(super) fn phantom(&self, place: Target, what: &str) -> Verdict {
         if self
             .histories
             .get(&place)
@@ -129,7 +129,7 @@ impl Znodes {
     /// The change at `changed` was still the latest one at `zxid`. Returns whether the znode is checked.
     pub(super) fn observe(
         &mut self,
-        place: Place,
+        place: Target,
         changed: Index,
         zxid: Index,
         state: State,
@@ -201,7 +201,7 @@ impl Znodes {
     }
 
     /// The znode did not exist at `zxid`.
-    pub(super) fn absent(&mut self, place: Place, zxid: Index) -> Verdict {
+    pub(super) fn absent(&mut self, place: Target, zxid: Index) -> Verdict {
         let history = self.of(place);
         if history.wild {
             return Ok(());
@@ -236,7 +236,7 @@ impl Znodes {
 }
 
 /// Checks that two replies show the same change.
-fn merge(place: Place, at: Index, old: &mut State, new: State) -> Verdict {
+fn merge(place: Target, at: Index, old: &mut State, new: State) -> Verdict {
     let (
         State::There {
             version,

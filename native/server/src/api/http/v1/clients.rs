@@ -18,7 +18,7 @@ use otterkeeper_node::request::Error;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
-use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchPlace};
+use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchListCursor};
 use crate::api::http::input::{Params, check_path};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, on_node, while_caller_waits};
@@ -99,7 +99,7 @@ pub(in crate::api::http) async fn watches(
         check_path(path)?;
     }
     let after = query.after.map(|after| {
-        let place = after.parse::<WatchPlace>();
+        let place = after.parse::<WatchListCursor>();
         place.map_err(|()| {
             Refusal::bad_request(format!(
                 "{after:?} is not the `next` value of an earlier response"
