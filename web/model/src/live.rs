@@ -19,7 +19,7 @@ pub use self::operation::Operation;
 pub use self::report::{Change, Member, Report, Reported, Settings, Waits};
 pub use self::znodes::Znodes;
 pub use self::znodes::ask::{Ask, Purpose, lineage};
-pub use self::znodes::deletion::Doomed;
+pub use self::znodes::deletion::Deletion;
 pub use self::znodes::dialog::Dialog;
 pub use self::znodes::editor::{Editor, View};
 pub use self::znodes::highlight::{changed_lines, tokens};

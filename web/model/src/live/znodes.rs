@@ -21,7 +21,7 @@ use otterkeeper_sim::service::path;
 
 use self::ask::{Ask, Purpose};
 use self::chosen::Chosen;
-use self::deletion::Doomed;
+use self::deletion::Deletion;
 use self::dialog::Dialog;
 use self::editor::{Editor, Value};
 use self::search::Search;
@@ -126,8 +126,8 @@ impl Znodes {
 
     /// Opens the dialog that deletes the chosen znode, and counts what is below it.
     pub fn doom(&mut self) -> Ask {
-        let (doomed, ask) = Doomed::start(&self.chosen.path);
-        self.open(Some(Dialog::Delete(doomed)));
+        let (deletion, ask) = Deletion::start(&self.chosen.path);
+        self.open(Some(Dialog::Delete(deletion)));
         ask
     }
 
@@ -155,9 +155,9 @@ impl Znodes {
                 }
                 return Vec::from_iter(self.chosen.answered(&detail, result));
             }
-            Purpose::Doomed(path) => {
-                if let Some(Dialog::Delete(doomed)) = &mut self.dialog {
-                    return doomed.answered(&path, result);
+            Purpose::Deletion(path) => {
+                if let Some(Dialog::Delete(deletion)) = &mut self.dialog {
+                    return deletion.answered(&path, result);
                 }
             }
             Purpose::Save(path, data) => {

@@ -15,7 +15,7 @@ pub enum Purpose {
     /// A detail of the chosen znode, which had this path.
     Detail(String, Detail),
     /// Children of a znode that is to be deleted.
-    Doomed(String),
+    Deletion(String),
     /// New data for this znode.
     Save(String, Bytes),
     /// A change from a dialog.

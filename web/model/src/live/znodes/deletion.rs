@@ -7,7 +7,7 @@ use super::ask::{Ask, Purpose, join, read};
 /// The most znodes that the page deletes together, as in zkCli.
 const DELETED: usize = 1_000;
 
-pub struct Doomed {
+pub struct Deletion {
     /// All that was found, parents before their children.
     pub paths: Vec<String>,
     /// The znodes that have not listed their children yet.
@@ -16,14 +16,14 @@ pub struct Doomed {
     pub is_unsure: bool,
 }
 
-impl Doomed {
+impl Deletion {
     pub(super) fn start(path: &str) -> (Self, Ask) {
-        let doomed = Self {
+        let deletion = Self {
             paths: vec![path.to_owned()],
             waiting: vec![path.to_owned()],
             is_unsure: false,
         };
-        (doomed, children_of(path))
+        (deletion, children_of(path))
     }
 
     pub const fn is_ready(&self) -> bool {
@@ -62,7 +62,7 @@ impl Doomed {
 }
 
 fn children_of(path: &str) -> Ask {
-    let purpose = Purpose::Doomed(path.to_owned());
+    let purpose = Purpose::Deletion(path.to_owned());
     (purpose, read(ReadKind::Children, path))
 }
 
@@ -80,24 +80,24 @@ mod tests {
 
     #[test]
     fn a_subtree_is_deleted_from_its_leaves_up_once_it_is_counted() {
-        let (mut doomed, _) = Doomed::start("/a");
-        assert_eq!(doomed.answered("/other", children(&["x"])), []);
-        assert_eq!(doomed.answered("/a", children(&["b", "c"])).len(), 2);
-        doomed.answered("/a/b", children(&[]));
-        assert_eq!((doomed.request(), doomed.is_unsure), (None, false));
-        doomed.answered("/a/c", Err(Error::NoAuth));
-        let Some(Request::Multi(ops)) = doomed.request() else {
+        let (mut deletion, _) = Deletion::start("/a");
+        assert_eq!(deletion.answered("/other", children(&["x"])), []);
+        assert_eq!(deletion.answered("/a", children(&["b", "c"])).len(), 2);
+        deletion.answered("/a/b", children(&[]));
+        assert_eq!((deletion.request(), deletion.is_unsure), (None, false));
+        deletion.answered("/a/c", Err(Error::NoAuth));
+        let Some(Request::Multi(ops)) = deletion.request() else {
             panic!("nothing is deleted");
         };
         let paths: Vec<&str> = ops.iter().map(Op::path).collect();
         assert_eq!(paths, ["/a/c", "/a/b", "/a"]);
-        assert!(doomed.is_unsure);
+        assert!(deletion.is_unsure);
     }
 
     #[test]
     fn too_many_are_not_deleted() {
-        let (mut doomed, _) = Doomed::start("/a");
-        assert_eq!(doomed.answered("/a", children(&["x"; DELETED])), []);
-        assert_eq!(doomed.request(), None);
+        let (mut deletion, _) = Deletion::start("/a");
+        assert_eq!(deletion.answered("/a", children(&["x"; DELETED])), []);
+        assert_eq!(deletion.request(), None);
     }
 }

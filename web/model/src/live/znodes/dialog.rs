@@ -4,7 +4,7 @@ use otterkeeper_sim::request::{Acl, CreateMode, Op, Request};
 use otterkeeper_sim::service::path;
 
 use super::chosen::Chosen;
-use super::deletion::Doomed;
+use super::deletion::Deletion;
 use crate::command;
 
 pub enum Dialog {
@@ -13,7 +13,7 @@ pub enum Dialog {
         path: String,
         mode: CreateMode,
     },
-    Delete(Doomed),
+    Delete(Deletion),
     /// Entries as `scheme:id` with their permissions, and the version of the list that they came from.
     Acl {
         entries: Vec<(String, u32)>,
@@ -51,7 +51,7 @@ impl Dialog {
     pub(super) fn requests(&self, chosen: &Chosen) -> Option<Vec<Request>> {
         let op = match self {
             Self::SignIn => return None,
-            Self::Delete(doomed) => return Some(vec![doomed.request()?]),
+            Self::Delete(deletion) => return Some(vec![deletion.request()?]),
             Self::Quota(typed) => {
                 let limit = |text: &String| match text.trim() {
                     "" => Some(None),

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::request::{Acl, CreateMode};
 use otterkeeper_web_model::i18n::Word;
-use otterkeeper_web_model::live::{Dialog, Doomed, Znodes};
+use otterkeeper_web_model::live::{Deletion, Dialog, Znodes};
 use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
@@ -44,13 +44,13 @@ pub(super) fn open(page: Page) -> Html {
                 true,
             ),
         ),
-        Dialog::Delete(doomed) => (
+        Dialog::Delete(deletion) => (
             "browser-delete",
             form(
-                delete(page, doomed),
+                delete(page, deletion),
                 "browser-delete",
                 "btn danger",
-                doomed.is_ready(),
+                deletion.is_ready(),
             ),
         ),
         Dialog::Acl { entries, .. } => ("browser-acl", save(access(page, entries))),
@@ -103,15 +103,15 @@ fn create(page: Page, path: &str, mode: CreateMode) -> Html {
     }
 }
 
-fn delete(page: Page, doomed: &Doomed) -> Html {
-    let key = match doomed.is_ready() {
-        _ if doomed.is_too_much() => "live-delete-too-much",
+fn delete(page: Page, deletion: &Deletion) -> Html {
+    let key = match deletion.is_ready() {
+        _ if deletion.is_too_much() => "live-delete-too-much",
         true => "browser-delete-count",
         false => "browser-counting",
     };
-    let count = Word::Count(doomed.paths.len() as u64);
-    let arguments = [("n", count), ("path", doomed.paths[0].as_str().into())];
-    let unsure = doomed
+    let count = Word::Count(deletion.paths.len() as u64);
+    let arguments = [("n", count), ("path", deletion.paths[0].as_str().into())];
+    let unsure = deletion
         .is_unsure
         .then(|| html! { <small>{ page.words.get("browser-delete-unsure") }</small> });
     html! { <><p role="status" data-testid="live-doomed">{ page.words.with(key, &arguments) }</p>{ for unsure }</> }
