@@ -179,7 +179,7 @@ async fn serve(
     let wait_for_space = Patience::default();
     let (peers, store) = open_directory(&server, start, intent, &ports, &wait_for_space)?;
     let Ports {
-        gate,
+        endpoint,
         http,
         side,
         zookeeper,
@@ -188,7 +188,8 @@ async fn serve(
     tracing::info!("{}", budget::describe(server.memory_bytes));
     foreign_folder::examine(&server.data);
     peers.set_budget(Budget::new(server.memory_bytes));
-    gate.tickets()
+    endpoint
+        .tickets()
         .set_share(Budget::new(server.memory_bytes).share());
     let site = Rc::new(Site {
         peers: peers.clone(),
@@ -197,7 +198,7 @@ async fn serve(
         hub: OnceCell::new(),
     });
     let monitor = Monitor::default();
-    let (at, shown) = (Rc::clone(&gate), (Rc::clone(&site), monitor.clone()));
+    let (at, shown) = (Rc::clone(&endpoint), (Rc::clone(&site), monitor.clone()));
     spawn_local(http::serve_behind(at, http, side, shown));
     peers.dial();
     tracing::info!(member = %id, http = server.listen, zookeeper = server.zk_listen, "started");
@@ -289,7 +290,7 @@ fn open_directory(
     let importer = start.into_importer();
     let store = importer.is_none().then_some(store);
     Ok((
-        Peers::of(started, data, Rc::clone(&ports.gate), importer),
+        Peers::of(started, data, Rc::clone(&ports.endpoint), importer),
         store,
     ))
 }

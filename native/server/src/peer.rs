@@ -58,7 +58,7 @@ use self::wire::traffic::Traffic;
 use crate::driver::Transport;
 use crate::driver::budget::Budget;
 use crate::lifecycle::{Importer, LifecycleDriver, Network};
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::storage::identity::DataDir;
 use crate::storage::record::Started;
 use crate::telemetry::log_limit::Warnings;
@@ -81,7 +81,7 @@ struct Shared {
     held: Total,
     is_warming_up: Cell<bool>,
     /// How connections to and from peers are protected.
-    gate: Rc<Gate>,
+    endpoint: Rc<Endpoint>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
     /// The configuration that the node applied last.
     members: RefCell<Configuration>,
@@ -124,7 +124,7 @@ impl Peers {
     pub(crate) fn of(
         started: Started,
         data: DataDir,
-        gate: Rc<Gate>,
+        endpoint: Rc<Endpoint>,
         importer: Option<Importer>,
     ) -> Self {
         let (settings, identity) = (started.lifecycle.settings(), &started.identity);
@@ -146,7 +146,7 @@ impl Peers {
             limits: Limits::default(),
             held,
             is_warming_up: Cell::default(),
-            gate,
+            endpoint,
             members: RefCell::default(),
             changes: ChangeLog::default(),
             encoded: LastAppend::default(),
@@ -209,8 +209,8 @@ impl Peers {
     }
 
     /// How connections to other members are protected.
-    pub(crate) fn gate(&self) -> Rc<Gate> {
-        Rc::clone(&self.0.gate)
+    pub(crate) fn endpoint(&self) -> Rc<Endpoint> {
+        Rc::clone(&self.0.endpoint)
     }
 
     fn peer(&self, id: NodeId) -> Option<Rc<Peer>> {

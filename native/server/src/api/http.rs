@@ -40,7 +40,7 @@ use tokio_tungstenite::tungstenite::protocol::Role as Side;
 use self::v1::{cluster, leader, members, status};
 use super::cluster_report::{Survey, answer_members};
 use super::zookeeper::Monitor;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::peer::{self, Channel, NONCE};
 use crate::storage::identity::RandomId;
 
@@ -72,17 +72,17 @@ pub(crate) struct SidePorts {
 /// Serves HTTP until the future is dropped.
 pub async fn serve(listener: TcpListener, site: Rc<Site>) {
     let shown = (site, Monitor::default());
-    serve_behind(Gate::open(), listener, SidePorts::default(), shown).await;
+    serve_behind(Endpoint::open(), listener, SidePorts::default(), shown).await;
 }
 
-/// Serves HTTP behind a gate until the future is dropped.
+/// Serves HTTP on an endpoint until the future is dropped.
 pub(crate) async fn serve_behind(
-    gate: Rc<Gate>,
+    endpoint: Rc<Endpoint>,
     listener: TcpListener,
     side: SidePorts,
     (site, monitor): (Rc<Site>, Monitor),
 ) {
-    let (handle, mut calls) = SiteHandle::new(Arc::clone(gate.security()));
+    let (handle, mut calls) = SiteHandle::new(Arc::clone(endpoint.security()));
     let (stage, wishes) = cluster::Stage::new();
     let commands = Router::new().route("/commands", get(commands::list)).route(
         "/commands/{command}",
@@ -125,7 +125,7 @@ pub(crate) async fn serve_behind(
     let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
     let only_at = side.main_address.map(|address| (address, commands.clone()));
     let routes = port::Routes::from(router.clone()).only_at(only_at);
-    let shared = (gate, limits::Limits::of(&site));
+    let shared = (endpoint, limits::Limits::of(&site));
     let monitoring = monitoring::serve(
         [(side.commands, commands), (side.metrics, metrics)],
         &shared,

@@ -12,7 +12,7 @@ use crate::telemetry::{certificate_expiry, foreign_folder, old_server};
 
 /// Everything that this server warns of at the moment.
 pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
-    let mut warnings = of_settings(peers.gate().security());
+    let mut warnings = of_settings(peers.endpoint().security());
     let of_kind = |kind| move |message: String| Warning::new(kind, &message);
     warnings.extend(
         certificate_expiry::warnings()

@@ -37,7 +37,7 @@ use tokio::task::spawn_local;
 
 use crate::driver::NodeHandle;
 use crate::net::accept::next_unidentified;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::os::open_files::Purpose;
 use crate::telemetry::incidents::{Incident, note};
 
@@ -140,7 +140,7 @@ pub async fn serve(
 ) {
     let monitor = Monitor::default();
     monitor.begin(node, request_bytes, (words, conf), users);
-    serve_behind(Gate::open(), listener, monitor).await;
+    serve_behind(Endpoint::open(), listener, monitor).await;
 }
 
 impl Monitor {
@@ -175,30 +175,32 @@ impl Monitor {
 }
 
 /// Accepts ZooKeeper's clients until the future is dropped. It spawns local tasks, so it must run inside a `LocalSet`.
-pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor: Monitor) {
+pub(crate) async fn serve_behind(endpoint: Rc<Endpoint>, listener: TcpListener, monitor: Monitor) {
     let Some(server) = monitor.0.get().cloned() else {
         return;
     };
     loop {
         let (stream, mut accepted, ticket) =
-            next_unidentified(&listener, Purpose::FourLetterWord, gate.tickets()).await;
+            next_unidentified(&listener, Purpose::FourLetterWord, endpoint.tickets()).await;
         if server.node.is_leaving() {
             continue;
         }
-        let (gate, server) = (Rc::clone(&gate), Rc::clone(&server));
+        let (endpoint, server) = (Rc::clone(&endpoint), Rc::clone(&server));
         spawn_local(async move {
             let (address, limit) = (accepted.address().to_string(), server.node.limits().login);
-            let entered = gate.enter(stream, (&mut accepted, &ticket), limit).await;
+            let entered = endpoint
+                .enter(stream, (&mut accepted, &ticket), limit)
+                .await;
             let Some((stream, proof)) = entered else {
                 return;
             };
-            if let Err(why) = gate.admit_client(&proof) {
+            if let Err(why) = endpoint.admit_client(&proof) {
                 return note(Incident::NoTls, || {
                     format!("closed the connection from {address}: {why}")
                 });
             }
-            let ids = gate.security().identities(proof.subject.as_deref());
-            let security = Arc::clone(gate.security());
+            let ids = endpoint.security().identities(proof.subject.as_deref());
+            let security = Arc::clone(endpoint.security());
             // Boxed, so that a silent connection reserves no room for it.
             Box::pin(conn::run(server, security, (stream, ticket), address, ids)).await;
         });

@@ -8,7 +8,7 @@ use otterkeeper_node::members::Configuration;
 
 use crate::driver::NodeHandle;
 use crate::membership;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::os::clock::Clock;
 use crate::peer::{Peers, own_address};
 use crate::storage::identity::{Cluster, DataDir, Identity, random};
@@ -52,7 +52,7 @@ impl Peers {
                 fill: None,
             },
             data,
-            Gate::open(),
+            Endpoint::open(),
             None,
         );
         if let Some(message) = failure {

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use super::bind::bind_with_backlog;
 use crate::api::zookeeper::four_letter_words::Allowed;
 use crate::api::zookeeper::{self, Monitor};
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::security::PortTls;
 use crate::settings::Setup;
 
@@ -24,12 +24,12 @@ struct Port {
     address: String,
     dual_stack: Vec<&'static str>,
     backlog: Option<i32>,
-    gate: Rc<Gate>,
+    endpoint: Rc<Endpoint>,
     listener: Option<TcpListener>,
 }
 
 impl ClientPorts {
-    pub(super) fn closed(server: &Setup, gate: &Gate) -> Self {
+    pub(super) fn closed(server: &Setup, endpoint: &Endpoint) -> Self {
         let named = [
             ("--zk-listen", &server.zk_listen, server.security.zk_tls),
             (
@@ -44,7 +44,7 @@ impl ClientPorts {
                 address: address.clone()?,
                 dual_stack: server.predecessor.dual_stack.clone(),
                 backlog: server.zk_listen_backlog,
-                gate: gate.for_zookeeper(tls),
+                endpoint: endpoint.for_zookeeper(tls),
                 listener: None,
             })
         });
@@ -76,7 +76,7 @@ impl ClientPorts {
     pub(super) async fn serve_words(&self, words: &Allowed) -> Infallible {
         let open = self.0.iter().filter_map(|port| {
             Some(zookeeper::serve_words(
-                &port.gate,
+                &port.endpoint,
                 port.listener.as_ref()?,
                 words,
             ))
@@ -109,6 +109,6 @@ impl Port {
                 }
             }
         };
-        zookeeper::serve_behind(self.gate, listener, monitor).await;
+        zookeeper::serve_behind(self.endpoint, listener, monitor).await;
     }
 }

@@ -15,13 +15,13 @@ use super::client_listeners::ClientPorts;
 use crate::api::http::SidePorts;
 use crate::api::warnings;
 use crate::api::zookeeper::four_letter_words::Conf;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::settings::Setup;
 use crate::telemetry::audit;
 
 /// The open ports of a server.
 pub(super) struct Ports {
-    pub(super) gate: Rc<Gate>,
+    pub(super) endpoint: Rc<Endpoint>,
     pub(super) http: TcpListener,
     pub(super) side: SidePorts,
     pub(super) zookeeper: ClientPorts,
@@ -36,9 +36,9 @@ impl Ports {
     ) -> anyhow::Result<Self> {
         let mut security = server.security.clone();
         security.is_for_tests = peer_proxy.is_some();
-        let gate = Gate::new(security, peer_proxy)
+        let endpoint = Endpoint::new(security, peer_proxy)
             .map_err(|error| anyhow!("the certificates cannot be used: {error}"))?;
-        keep_files_fresh(Rc::clone(&gate))?;
+        keep_files_fresh(Rc::clone(&endpoint))?;
         for warning in warnings::of_settings(&server.security) {
             tracing::warn!("{}", warning.message);
         }
@@ -53,7 +53,7 @@ impl Ports {
                 http.local_addr()?
             );
         }
-        let mut zookeeper = ClientPorts::closed(server, &gate);
+        let mut zookeeper = ClientPorts::closed(server, &endpoint);
         if !is_mirror {
             zookeeper.open().await?;
             zookeeper.log_chosen();
@@ -74,7 +74,7 @@ impl Ports {
             main_address: shared.map(|(address, _)| address),
         };
         Ok(Self {
-            gate,
+            endpoint,
             http,
             side,
             zookeeper,
@@ -125,14 +125,14 @@ pub(super) fn listed_settings(server: &Setup, listener: Option<&TcpListener>) ->
 }
 
 /// Reads renewed certificates now and then. After SIGHUP it does so at once, and opens the audit log again.
-fn keep_files_fresh(gate: Rc<Gate>) -> io::Result<()> {
+fn keep_files_fresh(endpoint: Rc<Endpoint>) -> io::Result<()> {
     let mut hangup = signal(SignalKind::hangup())?;
     spawn_local(async move {
         let asked = async || {
             hangup.recv().await;
             audit::reopen();
         };
-        gate.keep_fresh(asked).await;
+        endpoint.keep_fresh(asked).await;
     });
     Ok(())
 }

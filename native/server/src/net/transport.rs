@@ -40,7 +40,7 @@ const PLACE_LIMIT: Duration = Duration::from_secs(30);
 const PEEK_BYTES: usize = 1 << 10;
 
 #[derive(Clone)]
-pub(crate) struct Gate {
+pub(crate) struct Endpoint {
     security: Arc<Security>,
     tls: Option<Rc<Tls>>,
     protocol: Protocol,
@@ -52,8 +52,8 @@ pub(crate) struct Gate {
     tickets: Tickets,
 }
 
-impl Gate {
-    /// The gate that these settings describe.
+impl Endpoint {
+    /// The endpoint that these settings describe.
     ///
     /// # Errors
     /// If the files of the certificates cannot be used.
@@ -73,7 +73,7 @@ impl Gate {
         }))
     }
 
-    /// A gate that everything passes.
+    /// An endpoint without TLS or access rules.
     pub(crate) fn open() -> Rc<Self> {
         Rc::new(Self {
             security: Arc::default(),
@@ -87,7 +87,7 @@ impl Gate {
         })
     }
 
-    /// The gate of a port for ZooKeeper's clients. Without `tls`, it demands TLS if this one does.
+    /// The endpoint of a port for ZooKeeper's clients. Without `tls`, it demands TLS if this one does.
     pub(crate) fn for_zookeeper(&self, tls: Option<PortTls>) -> Rc<Self> {
         Rc::new(Self {
             protocol: Protocol::ZooKeeper,

@@ -289,8 +289,8 @@ impl Peers {
         to: NodeId,
         address: &str,
     ) -> Result<(Socket<Stream>, Channel), String> {
-        let gate = self.gate();
-        let (stream, binding) = match gate.dial(address).await {
+        let endpoint = self.endpoint();
+        let (stream, binding) = match endpoint.dial(address).await {
             Ok(connected) => connected,
             Err(error) => {
                 // A member that is down is reported elsewhere.

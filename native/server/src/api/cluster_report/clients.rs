@@ -213,11 +213,11 @@ pub(super) async fn own_sessions(peers: &Peers, filter: SessionFilter) -> Value 
 
 /// The sessions that this member serves without TLS, and the members that only `--allow-plain` lets in.
 pub(super) async fn own_plain(peers: &Peers, filter: SessionFilter) -> Value {
-    let gate = peers.gate();
+    let endpoint = peers.endpoint();
     // Without a certificate, no client has TLS.
-    let has_tls = gate.security().certificate.is_some();
-    let addresses = has_tls.then(|| gate.plain().addresses());
-    let mut members = gate.plain().members();
+    let has_tls = endpoint.security().certificate.is_some();
+    let addresses = has_tls.then(|| endpoint.plain().addresses());
+    let mut members = endpoint.plain().members();
     members.retain(|id| peers.is_connected(*id));
     let plain_members = numbers(&members);
     let found = search(peers, move |present| {

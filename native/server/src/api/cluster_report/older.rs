@@ -13,17 +13,17 @@ use serde_json::{Value, json};
 
 use super::report::Answer;
 use crate::net::http_client::fetch;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 
 const LIMIT: Duration = Duration::from_secs(1);
 
 /// What a member at this address answers, as `report::of_member` has it; null without an answer.
-pub(super) async fn ask(gate: Rc<Gate>, address: String) -> Value {
-    json!(status(&gate, &address).await.and_then(in_present_words))
+pub(super) async fn ask(endpoint: Rc<Endpoint>, address: String) -> Value {
+    json!(status(&endpoint, &address).await.and_then(in_present_words))
 }
 
-async fn status(gate: &Gate, address: &str) -> Option<Status> {
-    let connect = async { Ok(gate.dial(address).await?.0) };
+async fn status(endpoint: &Endpoint, address: &str) -> Option<Status> {
+    let connect = async { Ok(endpoint.dial(address).await?.0) };
     let request = Request::get("/api/status");
     let reply = fetch(connect, address, request, Body::empty(), LIMIT).await;
     serde_json::from_slice(&reply.ok()?.1).ok()

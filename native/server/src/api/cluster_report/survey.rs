@@ -253,10 +253,10 @@ impl Asked {
                     return;
                 }
                 let (sender, answer) = oneshot::channel();
-                let (gate, address) = (peers.gate(), peers.address_of(member));
+                let (endpoint, address) = (peers.endpoint(), peers.address_of(member));
                 spawn_local(async move {
                     // The survey may have ended.
-                    let _ = sender.send(older::ask(gate, address).await);
+                    let _ = sender.send(older::ask(endpoint, address).await);
                 });
                 Some(answer)
             }

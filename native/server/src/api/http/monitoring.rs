@@ -13,7 +13,7 @@ use super::guard;
 use super::limits::Limits;
 use super::port::{self, SILENCE_LIMIT};
 use super::site::SiteHandle;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 
 /// Marks a request that came to one of these ports.
 #[derive(Clone)]
@@ -32,7 +32,7 @@ pub(super) fn guarded(routes: Router<SiteHandle>, mut site: SiteHandle) -> Route
 /// Serves each port's routes until the future is dropped.
 pub(super) async fn serve(
     ports: [(Option<TcpListener>, Router); 2],
-    shared: &(Rc<Gate>, Rc<Limits>),
+    shared: &(Rc<Endpoint>, Rc<Limits>),
 ) {
     let served = ports.into_iter().filter_map(|(listener, router)| {
         Some(port::serve(

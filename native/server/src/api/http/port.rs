@@ -26,7 +26,7 @@ use super::metered::Metered;
 use crate::driver::describe_eviction;
 use crate::net::accept::next_unidentified;
 use crate::net::stream::Stream;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::os::open_files::{Purpose, has_room};
 use crate::telemetry::incidents::note;
 
@@ -82,23 +82,23 @@ fn is_local(from: IpAddr, to: IpAddr) -> bool {
 pub(super) async fn serve(
     listener: TcpListener,
     is_for_administrators: bool,
-    (gate, limits): (Rc<Gate>, Rc<Limits>),
+    (endpoint, limits): (Rc<Endpoint>, Rc<Limits>),
     routes: impl Into<Routes>,
     silence_limit: Duration,
 ) {
     let routes = routes.into();
     loop {
         let (stream, mut accepted, ticket) =
-            next_unidentified(&listener, Purpose::Http, gate.tickets()).await;
+            next_unidentified(&listener, Purpose::Http, endpoint.tickets()).await;
         let address = accepted.address();
         let may_stay = has_room(&stream, Purpose::Session);
         let is_local = stream
             .local_addr()
             .is_ok_and(|own| is_local(address.ip(), own.ip()));
-        let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
+        let (endpoint, router) = (Rc::clone(&endpoint), routes.of(&stream));
         let limits = Rc::clone(&limits);
         spawn_local(async move {
-            let entered = gate
+            let entered = endpoint
                 .enter(stream, (&mut accepted, &ticket), silence_limit)
                 .await;
             let Some((stream, proof)) = entered else {
@@ -194,7 +194,7 @@ mod tests {
             spawn_local(serve(
                 listener,
                 false,
-                (Gate::open(), Rc::default()),
+                (Endpoint::open(), Rc::default()),
                 router,
                 limit,
             ));
@@ -228,7 +228,7 @@ mod tests {
             spawn_local(serve(
                 listener,
                 false,
-                (Gate::open(), Rc::default()),
+                (Endpoint::open(), Rc::default()),
                 router,
                 limit,
             ));
@@ -251,7 +251,7 @@ mod tests {
             spawn_local(serve(
                 listener,
                 false,
-                (Gate::open(), Rc::default()),
+                (Endpoint::open(), Rc::default()),
                 router,
                 SILENCE_LIMIT,
             ));

@@ -14,29 +14,35 @@ use super::conn::{HANDSHAKE_LIMIT, linger};
 use super::four_letter_words::{self, Allowed, Facts, MoreFacts};
 use crate::net::accept::next_unidentified;
 use crate::net::stream::Stream;
-use crate::net::transport::Gate;
+use crate::net::transport::Endpoint;
 use crate::os::open_files::Purpose;
 use crate::security::Security;
 
 /// Answers four-letter words, and closes all other connections.
 pub(crate) async fn serve_words(
-    gate: &Rc<Gate>,
+    endpoint: &Rc<Endpoint>,
     listener: &TcpListener,
     words: &Allowed,
 ) -> Infallible {
     let words = Rc::new(words.clone());
     loop {
         let (stream, mut accepted, ticket) =
-            next_unidentified(listener, Purpose::FourLetterWord, gate.tickets()).await;
-        let (gate, words) = (Rc::clone(gate), Rc::clone(&words));
+            next_unidentified(listener, Purpose::FourLetterWord, endpoint.tickets()).await;
+        let (endpoint, words) = (Rc::clone(endpoint), Rc::clone(&words));
         spawn_local(async move {
-            let entered = gate
+            let entered = endpoint
                 .enter(stream, (&mut accepted, &ticket), HANDSHAKE_LIMIT)
                 .await;
             if let Some((stream, proof)) = entered
-                && gate.admit_client(&proof).is_ok()
+                && endpoint.admit_client(&proof).is_ok()
             {
-                serve_one(stream, &words, gate.security(), proof.subject.as_deref()).await;
+                serve_one(
+                    stream,
+                    &words,
+                    endpoint.security(),
+                    proof.subject.as_deref(),
+                )
+                .await;
             }
             drop(ticket);
         });
@@ -94,7 +100,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap();
             spawn_local(async move {
-                serve_words(&Gate::open(), &listener, &Allowed::parse("*")).await
+                serve_words(&Endpoint::open(), &listener, &Allowed::parse("*")).await
             });
             assert_eq!(ask(address, b"ruok\n").await, "imok");
             assert_eq!(ask(address, b"isro").await, "null");

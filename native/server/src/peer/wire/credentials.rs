@@ -93,8 +93,8 @@ impl Channel {
 impl Peers {
     /// Proves the secret, if there is one. `end` is this server's.
     pub(in crate::peer) fn prove(&self, channel: &Channel, end: End) -> SecretProof {
-        let gate = &self.0.gate;
-        let secret = gate.security().member_secret.as_ref();
+        let endpoint = &self.0.endpoint;
+        let secret = endpoint.security().member_secret.as_ref();
         secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
     }
 
@@ -105,8 +105,8 @@ impl Peers {
         channel: &Channel,
         end: End,
     ) -> Result<(), Refusal> {
-        let gate = &self.0.gate;
-        let security = gate.security();
+        let endpoint = &self.0.endpoint;
+        let security = endpoint.security();
         let refuse = |message: &str| Err(Refusal::temporary(message));
         if hello.version != VERSION {
             let (from, theirs, own) = (hello.from, hello.version, self.own_id());
@@ -149,7 +149,7 @@ impl Peers {
             return outcome;
         }
         let is_protected = outcome.is_ok() && !lacks_secret;
-        gate.plain().note_handshake(hello.from, is_protected);
+        endpoint.plain().note_handshake(hello.from, is_protected);
         Ok(())
     }
 }
