@@ -6,7 +6,7 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::tungstenite::protocol::Role;
 
 use super::link::decode;
-use super::question::Words;
+use super::question::TextMessage;
 use super::wire::frames::Reader;
 use super::wire::handshake::read_handshake;
 use super::wire::held::Total;
@@ -40,5 +40,5 @@ pub fn read_peer_message(bytes: Bytes) -> bool {
 /// Reads a text message while this member awaits no answer.
 #[must_use]
 pub fn read_peer_text(text: &str) -> bool {
-    Words::parse(text, |_| false).is_ok()
+    TextMessage::parse(text, |_| false).is_ok()
 }

@@ -32,23 +32,25 @@ const QUESTION_BYTES: usize = 128 << 10;
 /// A text between two members.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Words<V = Value> {
+pub(super) enum TextMessage<V = Value> {
     Question { number: u64, asks: V },
     Answer { number: u64, says: V },
     Suspicion(Suspicion),
     Candidacy(Candidacy),
 }
 
-impl Words {
+impl TextMessage {
     /// Parses a text. A `Value` is many times larger, so it is null in a question that is too long,
     /// and in an answer that is not awaited.
     pub(super) fn parse(text: &str, is_awaited: impl Fn(u64) -> bool) -> serde_json::Result<Self> {
-        match serde_json::from_str::<Words<IgnoredAny>>(text)? {
-            Words::Question { number, .. } if text.len() > QUESTION_BYTES => Ok(Self::Question {
-                number,
-                asks: Value::Null,
-            }),
-            Words::Answer { number, .. } if !is_awaited(number) => Ok(Self::Answer {
+        match serde_json::from_str::<TextMessage<IgnoredAny>>(text)? {
+            TextMessage::Question { number, .. } if text.len() > QUESTION_BYTES => {
+                Ok(Self::Question {
+                    number,
+                    asks: Value::Null,
+                })
+            }
+            TextMessage::Answer { number, .. } if !is_awaited(number) => Ok(Self::Answer {
                 number,
                 says: Value::Null,
             }),
@@ -69,7 +71,7 @@ pub(crate) struct Suspicion {
 impl Suspicion {
     pub(super) fn send(self, peers: &Peers, peer: &Peer) {
         if self != Self::default() {
-            peers.announce(peer, &Words::Suspicion(self));
+            peers.announce(peer, &TextMessage::Suspicion(self));
         }
     }
 }
@@ -138,7 +140,7 @@ impl Peers {
         let number = questions.last.get() + 1;
         questions.last.set(number);
         open.insert(number, sender);
-        let is_sent = self.say(&peer, &Words::Question { number, asks });
+        let is_sent = self.say(&peer, &TextMessage::Question { number, asks });
         is_sent.then_some(answer).ok_or(NotAsked::Busy)
     }
 
@@ -158,18 +160,19 @@ impl Peers {
     pub(super) fn hear(&self, from: NodeId, text: &str) {
         let Some(peer) = self.peer(from) else { return };
         let is_awaited = |number| peer.questions.open.borrow().contains_key(&number);
-        match Words::parse(text, is_awaited) {
+        match TextMessage::parse(text, is_awaited) {
             // If a question or its answer finds no room, the peer reports the missing answer.
-            Ok(Words::Question { .. }) if peer.questions.answering.get() >= OPEN_QUESTIONS => {}
-            Ok(Words::Question { number, asks }) => {
+            Ok(TextMessage::Question { .. })
+                if peer.questions.answering.get() >= OPEN_QUESTIONS => {}
+            Ok(TextMessage::Question { number, asks }) => {
                 peer.questions.answering.update(|count| count + 1);
                 let peers = self.clone();
                 self.answer(asks, move |says| {
                     peer.questions.answering.update(|count| count - 1);
-                    peers.say(&peer, &Words::Answer { number, says });
+                    peers.say(&peer, &TextMessage::Answer { number, says });
                 });
             }
-            Ok(Words::Answer { number, says }) => {
+            Ok(TextMessage::Answer { number, says }) => {
                 peer.traffic.hear();
                 let asked = peer.questions.open.borrow_mut().remove(&number);
                 if let Some(asked) = asked {
@@ -177,8 +180,8 @@ impl Peers {
                     let _ = asked.send(says);
                 }
             }
-            Ok(Words::Suspicion(it)) => peer.suspicion.set(Some((it, Instant::now()))),
-            Ok(Words::Candidacy(candidacy)) => {
+            Ok(TextMessage::Suspicion(it)) => peer.suspicion.set(Some((it, Instant::now()))),
+            Ok(TextMessage::Candidacy(candidacy)) => {
                 if let Some(node) = self.lifecycle().node() {
                     node.hear(NodeInput::Candidacy { from, candidacy });
                 }
@@ -188,14 +191,14 @@ impl Peers {
     }
 
     /// Sends a text that needs no answer, unless the peer's version would close the connection.
-    pub(super) fn announce(&self, peer: &Peer, words: &Words) {
+    pub(super) fn announce(&self, peer: &Peer, words: &TextMessage) {
         if peer.questions.are_answered.get() {
             self.say(peer, words);
         }
     }
 
     /// Sends a text. Returns false if there is no room for it.
-    fn say(&self, peer: &Peer, words: &Words) -> bool {
+    fn say(&self, peer: &Peer, words: &TextMessage) -> bool {
         let Ok(text) = serde_json::to_vec(words) else {
             return false;
         };

@@ -7,7 +7,7 @@ use otterkeeper_node::internal::{candidacy, verdicts};
 use otterkeeper_node::node::PeerReport;
 
 use super::Peers;
-use super::question::{Suspicion, Words};
+use super::question::{Suspicion, TextMessage};
 use super::wire::pulse::Pulse;
 use crate::driver::NodeHandle;
 use crate::driver::budget::Budget;
@@ -28,7 +28,7 @@ impl Peers {
         if let Some((leader, candidacy)) = node.with_view(|view| candidacy(view, is_stopping))
             && let Some(peer) = self.peer(leader)
         {
-            self.announce(&peer, &Words::Candidacy(candidacy));
+            self.announce(&peer, &TextMessage::Candidacy(candidacy));
         }
     }
 
