@@ -3,20 +3,12 @@
 //! `table` has one entry for each setting. All values are checked before the server touches its data
 //! directory, and every mistake is reported at once.
 
-mod client_ports;
-mod http_port;
-pub(crate) mod losses;
-mod of_member;
-mod predecessor;
-mod properties;
 mod readable_secrets;
 pub(crate) mod reload;
-mod saved;
-mod service;
 mod setting;
 mod setup;
 mod table;
-mod zoo_cfg;
+pub(crate) mod zookeeper;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -31,21 +23,21 @@ use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::members::Configuration;
 use serde::Deserialize;
 
-#[doc(hidden)]
-pub use self::client_ports::ClientPorts;
-pub(crate) use self::predecessor::Predecessor;
-pub(crate) use self::service::{Service, check_sample};
 pub use self::setting::{Preset, Setting};
 pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};
 #[doc(hidden)]
-pub use self::zoo_cfg::Surroundings;
+pub use self::zookeeper::client_ports::ClientPorts;
+pub(crate) use self::zookeeper::predecessor::Predecessor;
+pub(crate) use self::zookeeper::service::{Service, check_sample};
 #[doc(hidden)]
-pub use self::zoo_cfg::ZooCfg;
-pub(crate) use self::zoo_cfg::ZooServer;
+pub use self::zookeeper::zoo_cfg::Surroundings;
 #[doc(hidden)]
-pub use self::zoo_cfg::control;
-pub(crate) use self::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
+pub use self::zookeeper::zoo_cfg::ZooCfg;
+pub(crate) use self::zookeeper::zoo_cfg::ZooServer;
+#[doc(hidden)]
+pub use self::zookeeper::zoo_cfg::control;
+pub(crate) use self::zookeeper::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 #[allow(deprecated)]

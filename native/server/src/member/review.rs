@@ -18,7 +18,7 @@ use crate::migration::probe::Served;
 use crate::os::address::port_of;
 use crate::os::{Owner, is_same_file};
 use crate::settings::control::StatusPort;
-use crate::settings::losses::{self, Loss};
+use crate::settings::zookeeper::losses::{self, Loss};
 use crate::settings::{NO_ADMINISTRATOR, Running, Service, Settings, Setup, Surroundings, ZooCfg};
 use crate::storage::identity::Identity;
 

@@ -10,7 +10,7 @@ use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::lifecycle::Uid;
 use tracing::Level;
 
-use super::predecessor::Predecessor;
+use super::Predecessor;
 use crate::api::zookeeper::{Users, four_letter_words};
 use crate::driver::ClientLimits;
 use crate::driver::backup::Schedule;

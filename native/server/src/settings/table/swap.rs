@@ -3,8 +3,8 @@
 use otterkeeper_node::base::id::NodeId;
 
 use crate::os::address::host_port;
-use crate::settings::predecessor::PORTS;
 use crate::settings::setting::{Preset, Setting, Value};
+use crate::settings::zookeeper::predecessor::PORTS;
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting {

@@ -2,8 +2,8 @@
 
 use anyhow::ensure;
 
-use super::{SETTINGS, Settings};
 use crate::os::process::ServerProcess;
+use crate::settings::{SETTINGS, Settings};
 
 impl Settings {
     /// Adds the member's `flags`, which include its variables. A setting that has a value already

@@ -2,14 +2,14 @@
 
 use super::access::guard_administration;
 use super::ports::Clients;
-use crate::settings::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 
 /// A key store or a trust store.
 #[derive(PartialEq, Eq)]
-pub(in crate::settings::zoo_cfg) struct Store {
-    pub(in crate::settings::zoo_cfg) location: String,
+pub(in crate::settings::zookeeper::zoo_cfg) struct Store {
+    pub(in crate::settings::zookeeper::zoo_cfg) location: String,
     /// In the form of a secret setting.
-    pub(in crate::settings::zoo_cfg) password: Option<String>,
+    pub(in crate::settings::zookeeper::zoo_cfg) password: Option<String>,
 }
 
 impl Store {
@@ -21,7 +21,7 @@ impl Store {
     }
 }
 
-pub(in crate::settings::zoo_cfg) fn translate(
+pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
     draft: &mut Draft,
     clients: Clients,
     is_distributed: bool,
@@ -123,13 +123,13 @@ fn trust_members(draft: &mut Draft, cause: &Entry) {
 }
 
 /// In FIPS mode ZooKeeper skips the check. That is the default of 3.9 only, so the key must say so.
-pub(in crate::settings::zoo_cfg) fn verifies_member_hosts(draft: &mut Draft) -> bool {
+pub(in crate::settings::zookeeper::zoo_cfg) fn verifies_member_hosts(draft: &mut Draft) -> bool {
     draft.take_off("ssl.quorum.hostnameVerification").is_none()
         && draft.take_on("fips-mode").is_none()
 }
 
 /// The store that `cause` needs, unless the operator has given `setting` in its place.
-pub(in crate::settings::zoo_cfg) fn take_store(
+pub(in crate::settings::zookeeper::zoo_cfg) fn take_store(
     draft: &mut Draft,
     cause: &Entry,
     store: &str,

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{Context, ensure};
 
-use super::setting::{Preset, Value};
-use super::{Predecessor, SETTINGS, Settings, parse};
 use crate::os::Owner;
 use crate::os::atomic_file::AtomicFile;
+use crate::settings::setting::{Preset, Value};
+use crate::settings::{Predecessor, SETTINGS, Settings, parse};
 
 const HEADER: &str = "# Saved by `otterkeeper serve --check`. Check it again after an edit.\n";
 

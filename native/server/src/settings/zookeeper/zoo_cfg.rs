@@ -37,13 +37,14 @@ use self::server_line::ServerLine;
 pub(crate) use self::steps::access::NO_ADMINISTRATOR;
 use self::steps::members::{self, Ensemble};
 use self::steps::{access, admin_server, limits, monitoring, ports, tls};
-use super::{Predecessor, properties};
+use super::properties;
+use crate::settings::Predecessor;
 
 /// What a `zoo.cfg` says.
 #[derive(Default, Debug)]
 pub struct ZooCfg {
     /// Values by the names of this server's settings.
-    pub(super) settings: BTreeMap<&'static str, Vec<String>>,
+    pub(in crate::settings) settings: BTreeMap<&'static str, Vec<String>>,
     /// What works differently here, each with the reason.
     pub(crate) notes: Vec<String>,
     /// The same for the keys that have no effect, and need none.

@@ -4,8 +4,8 @@ use std::net::TcpListener;
 
 use anyhow::Context;
 
-use super::Settings;
 use crate::os::address::{host_of, port_of};
+use crate::settings::Settings;
 
 /// ZooKeeper's usual ports for clients and for other servers.
 const CLIENT_PORT: u16 = 2181;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use otterkeeper_node::base::id::NodeId;
 
 /// The settings of the ports that ZooKeeper has too.
-pub(super) const PORTS: [&str; 5] = [
+pub(in crate::settings) const PORTS: [&str; 5] = [
     "listen",
     "zk-listen",
     "zk-tls-listen",
@@ -60,7 +60,9 @@ impl Predecessor {
     }
 
     /// The settings that tell a start the same.
-    pub(super) fn settings(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
+    pub(in crate::settings) fn settings(
+        &self,
+    ) -> impl Iterator<Item = (&'static str, Vec<String>)> {
         fn list(items: impl IntoIterator<Item: ToString>) -> Vec<String> {
             items.into_iter().map(|it| it.to_string()).collect()
         }

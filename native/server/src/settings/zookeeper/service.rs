@@ -16,9 +16,9 @@ use indicatif::HumanBytes;
 
 pub(crate) use self::sample::check_sample;
 pub(crate) use self::unit::Service;
-use super::{Predecessor, Settings};
 use crate::os::atomic_file::AtomicFile;
 use crate::os::{free_bytes, systemd, unreadable};
+use crate::settings::{Predecessor, Settings};
 use crate::storage::identity::Identity;
 
 const PERMIT: &str = "While this file exists, an empty server may import ZooKeeper's data.\n";

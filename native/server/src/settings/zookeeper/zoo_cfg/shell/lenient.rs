@@ -13,7 +13,7 @@ impl Shell {
     ///
     /// # Errors
     /// The line of a command that could set any variable.
-    pub(in crate::settings::zoo_cfg) fn follow_leniently(
+    pub(in crate::settings::zookeeper::zoo_cfg) fn follow_leniently(
         &mut self,
         script: &str,
         file: &str,

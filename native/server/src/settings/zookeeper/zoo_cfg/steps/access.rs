@@ -2,15 +2,15 @@
 
 use super::ports::reaches_as_far_as_listen;
 use crate::security::is_loopback;
-use crate::settings::zoo_cfg::draft::{Draft, Entry};
-use crate::settings::zoo_cfg::{jaas, kerberos};
+use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::zoo_cfg::{jaas, kerberos};
 use crate::storage::identity::RandomId;
 
 /// How the note ends that comes with a random `admin-token`.
 pub(crate) const NO_ADMINISTRATOR: &str =
     "protects the member port, so administration is disabled until you set --admin-token";
 
-pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, is_distributed: bool) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, is_distributed: bool) {
     jaas::translate(draft);
     kerberos::translate(draft);
     sasl_rights(draft);
@@ -119,7 +119,10 @@ fn enforce_schemes(draft: &mut Draft) {
 }
 
 /// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also takes administration.
-pub(in crate::settings::zoo_cfg) fn guard_administration(draft: &mut Draft, cause: &Entry) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn guard_administration(
+    draft: &mut Draft,
+    cause: &Entry,
+) {
     let guards = ["admin-token", "admin-cert", "admin-listen"];
     let is_guarded = guards.iter().any(|guard| draft.is_set(guard));
     let is_local = draft.value("listen").is_none_or(|own| is_loopback(&own));

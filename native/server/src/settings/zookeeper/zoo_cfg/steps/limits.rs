@@ -2,10 +2,10 @@
 
 use crate::settings::setting::Value;
 use crate::settings::table::SETTINGS;
-use crate::settings::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 use otterkeeper_node::config::MAX_REQUEST_BYTES;
 
-pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft) {
     let tick = draft.take_number("tickTime");
     let tick = tick.unwrap_or_else(|| (3_000, Entry::new("tickTime", "", "ZooKeeper's default")));
     for (key, setting, ticks) in [

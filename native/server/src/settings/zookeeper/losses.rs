@@ -3,10 +3,10 @@
 use core::net::SocketAddr;
 use std::net::ToSocketAddrs;
 
-use super::{Running, Settings, Setup, Surroundings, ZooCfg};
 use crate::api::zookeeper::four_letter_words::{ALL, Allowed};
 use crate::os::address::{host_port, is_any, port_of};
 use crate::security::PortTls;
+use crate::settings::{Running, Settings, Setup, Surroundings, ZooCfg};
 
 /// Prefixes of the settings that decide who gets in, and with which rights.
 const GUARDS: &str = "admin-cert allow-plain digest- enforce-auth ensemble-name kerberos- \
@@ -72,7 +72,7 @@ impl Comparison<'_> {
     }
 
     fn overlooked_guards(&mut self, needed: &Settings) {
-        for name in super::SETTINGS.iter().map(|it| it.name) {
+        for name in crate::settings::SETTINGS.iter().map(|it| it.name) {
             if self.is_given(name) || !GUARDS.split(' ').any(|it| name.starts_with(it)) {
                 continue;
             }

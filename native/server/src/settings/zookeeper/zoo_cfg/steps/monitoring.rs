@@ -3,12 +3,12 @@
 use super::ports::{ANY_LOCAL_PORT, take_host, take_port};
 use crate::os::address::{host_of, host_port};
 use crate::security::is_loopback;
-use crate::settings::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 
 const PROMETHEUS: &str = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
 /// Sets `commands-listen` and `metrics-listen`. `listen` must be set before.
-pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft) {
     match draft.take_off("admin.enableServer") {
         Some(_) => draft.drop_unused("the AdminServer is off", |key| key.starts_with("admin.")),
         None => {

@@ -6,25 +6,27 @@ use std::path::{Path, PathBuf};
 use otterkeeper_node::base::id::NodeId;
 
 use crate::os::address::is_any;
-use crate::settings::zoo_cfg::draft::{Draft, Entry};
-use crate::settings::zoo_cfg::server_line::ServerLine;
-use crate::settings::zoo_cfg::{image, latin1};
+use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::zoo_cfg::server_line::ServerLine;
+use crate::settings::zookeeper::zoo_cfg::{image, latin1};
 
-pub(in crate::settings::zoo_cfg) struct Ensemble {
+pub(in crate::settings::zookeeper::zoo_cfg) struct Ensemble {
     own: Option<u64>,
     servers: BTreeMap<u64, (ServerLine, Entry)>,
     /// False if ZooKeeper would run standalone, without a port for other servers.
-    pub(in crate::settings::zoo_cfg) is_distributed: bool,
+    pub(in crate::settings::zookeeper::zoo_cfg) is_distributed: bool,
 }
 
 impl Ensemble {
-    pub(in crate::settings::zoo_cfg) fn own_line(&self) -> Option<&(ServerLine, Entry)> {
+    pub(in crate::settings::zookeeper::zoo_cfg) fn own_line(&self) -> Option<&(ServerLine, Entry)> {
         self.servers.get(&self.own?)
     }
 }
 
 /// Sets `id` and `data`.
-pub(in crate::settings::zoo_cfg) fn identify(draft: &mut Draft) -> anyhow::Result<Ensemble> {
+pub(in crate::settings::zookeeper::zoo_cfg) fn identify(
+    draft: &mut Draft,
+) -> anyhow::Result<Ensemble> {
     let directory = data_directory(draft);
     let servers = servers(draft);
     let has_others = draft.is_given("peer") || draft.given("join").as_deref() == Some("true");
@@ -113,7 +115,7 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
 }
 
 /// Operators set these so that a volume that failed to mount does not start an empty server.
-pub(in crate::settings::zoo_cfg) fn guard_empty_start(draft: &mut Draft) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn guard_empty_start(draft: &mut Draft) {
     let mut cause = |key| {
         draft
             .take_off(key)
@@ -168,7 +170,7 @@ fn parse_id(text: &str) -> Option<u64> {
 }
 
 /// Sets `peer`, and what this server's own line says about it.
-pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ensemble) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ensemble) {
     if !ensemble.is_distributed {
         return;
     }

@@ -3,24 +3,27 @@
 use super::members::Ensemble;
 use crate::os::address::{host_of, host_port, is_any};
 use crate::security::is_loopback;
-use crate::settings::predecessor::PORTS;
-use crate::settings::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zookeeper::predecessor::PORTS;
+use crate::settings::zookeeper::zoo_cfg::draft::{Draft, Entry};
 
 /// The `listen` of a single server, until the AdminServer's port is known.
-pub(in crate::settings::zoo_cfg) const ANY_LOCAL_PORT: &str = "127.0.0.1:0";
+pub(in crate::settings::zookeeper::zoo_cfg) const ANY_LOCAL_PORT: &str = "127.0.0.1:0";
 
 /// What the ports for clients take.
-pub(in crate::settings::zoo_cfg) struct Clients {
+pub(in crate::settings::zookeeper::zoo_cfg) struct Clients {
     /// The value of `zk-tls`, if `zk-listen` takes plain connections.
-    pub(in crate::settings::zoo_cfg) plain_port_tls: Option<&'static str>,
+    pub(in crate::settings::zookeeper::zoo_cfg) plain_port_tls: Option<&'static str>,
     /// Whether whoever reaches `listen` reaches a plain port for clients too.
-    pub(in crate::settings::zoo_cfg) is_plain_at_listen: bool,
+    pub(in crate::settings::zookeeper::zoo_cfg) is_plain_at_listen: bool,
     /// The key that turns TLS on.
-    pub(in crate::settings::zoo_cfg) tls: Option<Entry>,
+    pub(in crate::settings::zookeeper::zoo_cfg) tls: Option<Entry>,
 }
 
 /// Sets `listen`, `zk-listen` and `zk-tls-listen`.
-pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
+pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
+    draft: &mut Draft,
+    ensemble: &Ensemble,
+) -> Clients {
     match ensemble.is_distributed {
         true => listen_as_member(draft, ensemble),
         // A single ZooKeeper has no port that could serve data over HTTP to other machines.
@@ -39,7 +42,7 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ense
 }
 
 /// Java's wildcard takes both address families, even if it is written 0.0.0.0.
-pub(in crate::settings::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
+pub(in crate::settings::zookeeper::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
     if draft.take_on("java.net.preferIPv4Stack").is_some() {
         return;
     }
@@ -147,12 +150,12 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
 }
 
 /// Whether whoever reaches `listen` reaches the port for clients too.
-pub(in crate::settings::zoo_cfg) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
+pub(in crate::settings::zookeeper::zoo_cfg) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
     let [clients, listen] = ["zk-listen", "listen"].map(|it| draft.value(it).unwrap_or_default());
     covers(&clients, &listen) || is_loopback(&clients) && is_loopback(&listen)
 }
 
-pub(in crate::settings::zoo_cfg) fn take_port(
+pub(in crate::settings::zookeeper::zoo_cfg) fn take_port(
     draft: &mut Draft,
     key: &str,
 ) -> Option<(u16, Entry)> {
@@ -165,7 +168,10 @@ pub(in crate::settings::zoo_cfg) fn take_port(
 }
 
 /// Java takes an empty name for the loopback address.
-pub(in crate::settings::zoo_cfg) fn take_host(draft: &mut Draft, key: &str) -> Option<String> {
+pub(in crate::settings::zookeeper::zoo_cfg) fn take_host(
+    draft: &mut Draft,
+    key: &str,
+) -> Option<String> {
     let host = draft.take(key)?.value;
     Some(if host.is_empty() {
         "127.0.0.1".into()

@@ -7,7 +7,7 @@ use anyhow::{anyhow, bail};
 
 use super::draft::{Draft, Entry, Surroundings};
 use super::{image, java_properties, latin1};
-use crate::settings::properties;
+use crate::settings::zookeeper::properties;
 use crate::storage::identity::Identity;
 
 pub(super) fn collect<'a>(path: &Path, around: &'a Surroundings<'a>) -> anyhow::Result<Draft<'a>> {
