@@ -47,7 +47,7 @@ unsafe impl GlobalAlloc for Unpadded {
     }
 }
 
-/// Lets the server choose when free memory is returned (`native/server/src/driver/memory.rs`).
+/// Lets the server choose when free memory is returned (`native/server/src/maintenance/memory.rs`).
 /// The log grows and is cut within seconds, and getting its memory from the system each time would
 /// be a twentieth of a server's work.
 pub(crate) fn delay_purges() {

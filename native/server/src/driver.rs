@@ -5,7 +5,6 @@
 
 mod account;
 mod activity;
-pub(crate) mod backup;
 pub(crate) mod budget;
 mod builder;
 mod busiest;
@@ -19,9 +18,7 @@ mod flow;
 mod handle;
 mod ledger;
 mod limits;
-pub(crate) mod memory;
 mod pause;
-pub(crate) mod samples;
 mod traits;
 
 use core::cell::OnceCell;

@@ -13,6 +13,7 @@ pub mod driver;
 #[doc(hidden)]
 pub mod internal;
 mod lifecycle;
+mod maintenance;
 pub mod member;
 mod membership;
 pub mod migration;

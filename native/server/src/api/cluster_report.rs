@@ -29,7 +29,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use self::report::Summarize;
 use super::ms_since_1970;
 use crate::driver::NodeHandle;
-use crate::driver::samples::{EVERY, MetricHistory};
+use crate::maintenance::samples::{EVERY, MetricHistory};
 use crate::peer::{NotAsked, Peers};
 use crate::telemetry::incidents::{Incident, note};
 

@@ -3,7 +3,7 @@
 use otterkeeper_api::status::Warning;
 
 use super::memory;
-use crate::driver::backup;
+use crate::maintenance::backup;
 use crate::membership;
 use crate::peer::Peers;
 use crate::security::Security;

@@ -20,6 +20,7 @@ use otterkeeper_node::node::{
 };
 use otterkeeper_node::raft::message::Entry;
 use otterkeeper_node::request::{Identity, NodeRequest, Read, Reply, Request};
+use otterkeeper_node::service::tree::RepackCursor;
 use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
@@ -282,6 +283,11 @@ impl NodeHandle {
             troubles: RefCell::default(),
             started: Instant::now(),
         }))
+    }
+
+    /// Packs a part of the tree more tightly. Returns where to continue.
+    pub(crate) fn repack(&self, cursor: RepackCursor) -> Option<RepackCursor> {
+        self.0.node.borrow_mut().repack(cursor)
     }
 
     /// The present time on the node's clock.

@@ -15,8 +15,9 @@ use otterkeeper_node::node::{DiskSpace, NodeInput, Outage, View};
 use tokio::task::yield_now;
 
 use crate::api;
+use crate::driver::NodeHandle;
 use crate::driver::budget::Budget;
-use crate::driver::{NodeHandle, memory};
+use crate::maintenance::memory;
 use crate::os::{background, free_bytes};
 use crate::storage::snapshots::name_of;
 use crate::storage::wal::reusable_bytes;

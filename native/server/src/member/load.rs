@@ -8,7 +8,7 @@ use otterkeeper_node::base::time::Time;
 use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::node::{Boot, Node};
 
-use crate::driver::memory;
+use crate::maintenance::memory;
 use crate::os::background;
 use crate::storage::{identity, store};
 

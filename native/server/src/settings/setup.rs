@@ -13,7 +13,7 @@ use tracing::Level;
 use super::Predecessor;
 use crate::api::zookeeper::{Users, four_letter_words};
 use crate::driver::ClientLimits;
-use crate::driver::backup::Schedule;
+use crate::maintenance::backup::Schedule;
 use crate::security::Security;
 
 /// The checked settings of a server.

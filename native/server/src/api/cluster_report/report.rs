@@ -15,8 +15,8 @@ use otterkeeper_node::raft::view::PeerView;
 use serde::{Deserialize, Serialize};
 
 use super::ms_since_1970;
-use crate::driver::samples::Totals;
 use crate::driver::{NodeHandle, RoleChanges};
+use crate::maintenance::samples::Totals;
 use crate::os::Usage;
 use crate::peer::{LinkView, Peers};
 

@@ -8,8 +8,9 @@ use otterkeeper_node::node::View;
 
 use super::Metrics;
 use crate::api::memory;
+use crate::driver::NodeHandle;
 use crate::driver::budget::Budget;
-use crate::driver::{NodeHandle, backup};
+use crate::maintenance::backup;
 use crate::peer::Peers;
 use crate::telemetry::certificate_expiry;
 use crate::telemetry::damage::Damage;

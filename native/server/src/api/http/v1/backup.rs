@@ -17,7 +17,7 @@ use crate::api::http::guard::Clearance;
 use crate::api::http::input::{Caller, Params, flag};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
-use crate::driver::backup::file::encode;
+use crate::maintenance::backup::file::encode;
 use crate::telemetry::damage::Damage;
 
 /// The query of the request.

@@ -11,7 +11,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
 use tokio::time::timeout;
 
 use crate::api::http::refusal::Refusal;
-use crate::driver::memory::TreeCopy;
+use crate::maintenance::memory::TreeCopy;
 use crate::os::lower_priority;
 
 /// Such answers at the same time. Each may keep a copy of everything that changes meanwhile.

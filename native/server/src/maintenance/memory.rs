@@ -9,8 +9,8 @@ use otterkeeper_node::service::tree::RepackCursor;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use super::NodeHandle;
-use super::budget::Budget;
+use crate::driver::NodeHandle;
+use crate::driver::budget::Budget;
 use crate::os::Usage;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -84,10 +84,9 @@ pub(crate) async fn release() {
 /// Writes leave blocks half empty and of many sizes, whose gaps the allocator cannot return.
 /// Returns whether the whole tree was repacked.
 async fn repack(handle: &NodeHandle) -> bool {
-    let step = |cursor| handle.0.node.borrow_mut().repack(cursor);
     let mut cursor = RepackCursor::default();
     while !handle.with_view(is_tree_shared) {
-        let Some(next) = step(cursor) else {
+        let Some(next) = handle.repack(cursor) else {
             return true;
         };
         cursor = next;

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 
 use self::archive::Archive;
 use crate::driver::NodeHandle;
-use crate::driver::memory::TreeCopy;
+use crate::maintenance::memory::TreeCopy;
 use crate::os::background;
 use crate::storage::identity::RandomId;
 

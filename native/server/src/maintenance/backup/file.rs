@@ -37,7 +37,7 @@ pub(super) mod tests {
     use super::*;
 
     /// A backup of several pieces.
-    pub(in crate::driver::backup) fn sample(level: u32) -> Vec<Vec<u8>> {
+    pub(in crate::maintenance::backup) fn sample(level: u32) -> Vec<Vec<u8>> {
         let own = Configuration::of_voters(vec![NodeId(1)]).members()[0].clone();
         let data = Inheritance::new(
             Machine::of_stored([1; 32], 10, []),
