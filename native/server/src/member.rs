@@ -1,19 +1,14 @@
 //! Assembles one member of a cluster from all other parts, and runs it until it is stopped.
 
 mod bind;
-mod check;
 mod client_listeners;
 mod facts;
 mod import_once;
 mod load;
 pub mod mirror;
-mod old_unit;
 mod ports;
-mod preview;
+pub mod preflight;
 mod reload;
-pub mod review;
-pub mod running;
-mod same_server;
 mod scrubber;
 mod start;
 mod stop;

@@ -1,4 +1,5 @@
-//! What protects a server: TLS, and what members and administrators must know or have. `transport` and `http` enforce it.
+//! The rules that protect a server: where TLS is required, and what members and administrators must
+//! prove. `net` implements TLS, and enforces the rules together with `api`.
 
 pub(crate) mod access_table;
 pub mod login;

@@ -10,7 +10,8 @@ use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{Intent, Logins, Report, Settings, ZooKeeperFiles};
 use otterkeeper_node::node::Inheritance;
 
-use super::{check, import_once, stray_data};
+use super::preflight::check;
+use super::{import_once, stray_data};
 use crate::lifecycle::Importer;
 use crate::migration::local_files::{Directories, Survey};
 use crate::os::unreadable;

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use clap::CommandFactory;
 use otterkeeper_server::member::Launch;
-use otterkeeper_server::member::review::Review;
+use otterkeeper_server::member::preflight::review::Review;
 use otterkeeper_server::migration::follower::Follower;
 use otterkeeper_server::settings::{Settings, Setup};
 

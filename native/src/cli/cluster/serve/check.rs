@@ -5,7 +5,7 @@ use anyhow::{Context, bail, ensure};
 use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{CommandFactory, FromArgMatches};
-use otterkeeper_server::member::running::RunningMember;
+use otterkeeper_server::member::preflight::running::RunningMember;
 use otterkeeper_server::migration::follower::Follower;
 use otterkeeper_server::settings::Settings;
 

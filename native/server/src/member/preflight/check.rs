@@ -52,7 +52,7 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
 
 /// Before a swap, checks that the other members will accept this server, because ZooKeeper has
 /// stopped by the time they can say so.
-pub(super) fn member_certificate(server: &Setup) -> anyhow::Result<()> {
+pub(in crate::member) fn member_certificate(server: &Setup) -> anyhow::Result<()> {
     let security = &server.security;
     if security.member_authorities.is_none() || server.members.len() == 1 {
         return Ok(());

@@ -7,7 +7,7 @@ use otterkeeper_node::lifecycle::Report;
 use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 
-use super::start::Start;
+use crate::member::start::Start;
 use crate::migration::probe::{ClientPort, Served};
 use crate::os::address::port_of;
 use crate::security::ClientCertificates;
