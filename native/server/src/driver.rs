@@ -143,7 +143,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
     /// A sentence for the operator, if the node or the disk says that this process must not go on.
     pub async fn run(mut self) -> Result<Infallible, String> {
         let mut alarm = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
-        let disk = Arc::clone(&self.handle.0.disk);
+        let disk = Arc::clone(&self.handle.shared.disk);
         let mut polled = Instant::now();
         let mut last_step = self.clock.now();
         loop {
@@ -178,16 +178,16 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                     if 0 < ahead { "forward" } else { "back" },
                 );
             }
-            self.handle.0.clock.set(self.clock);
+            self.handle.shared.clock.set(self.clock);
             let now = self.clock.now();
             self.time_step(step_due, now);
             last_step = now;
-            self.handle.0.flight.receive(now, &self.inputs);
-            self.handle
-                .0
-                .node
-                .borrow_mut()
-                .handle(now, self.inputs.drain(..), &mut self.outputs);
+            self.handle.shared.flight.receive(now, &self.inputs);
+            self.handle.shared.node.borrow_mut().handle(
+                now,
+                self.inputs.drain(..),
+                &mut self.outputs,
+            );
             self.handle
                 .with_view(|node| self.handle.flight().look(node));
             self.carry_out()?;
@@ -204,13 +204,13 @@ impl<S: Storage, N: Transport> Driver<S, N> {
 
     /// When the step after that at `last` is due, and how long it can wait.
     fn next_step(&self, last: Time) -> (Time, Duration) {
-        let queues = self.handle.0.queues.borrow();
+        let queues = self.handle.shared.queues.borrow();
         if !queues.peers.is_empty() || !queues.clients.is_empty() {
             return (last, Duration::ZERO);
         }
         let now = self.clock.now();
-        let mut deadline = self.handle.0.node.borrow().deadline();
-        deadline = deadline.min(self.handle.0.ledger.borrow().accounts.deadline());
+        let mut deadline = self.handle.shared.node.borrow().deadline();
+        deadline = deadline.min(self.handle.shared.ledger.borrow().accounts.deadline());
         if !queues.touched.is_empty() {
             deadline = deadline.min(now + TOUCH_EVERY);
         }
@@ -220,13 +220,13 @@ impl<S: Storage, N: Transport> Driver<S, N> {
 
     fn time_step(&self, due: Time, now: Time) {
         let timeout = || self.handle.with_view(|view| view.settings().election_min);
-        let delays = &self.handle.0.step_delays;
+        let delays = &self.handle.shared.step_delays;
         delays.record(due, now, || Span(timeout().0 / 2));
     }
 
     /// Collects the inputs of the next step: the disk's first, then the peers', then the clients'.
     fn gather(&mut self) {
-        let shared = &*self.handle.0;
+        let shared = &*self.handle.shared;
         let written = shared.disk.last_written();
         if self.written < written {
             self.written = written;
@@ -266,7 +266,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
 
     /// Carries out the outputs of a step.
     fn carry_out(&mut self) -> Result<(), String> {
-        let shared = &*self.handle.0;
+        let shared = &*self.handle.shared;
         let mut counters = shared.counters.get();
         let mut delivery = Delivery {
             shared,
@@ -346,7 +346,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
 
     /// Takes note of the entries that were committed by this step, if this member leads.
     fn time_commits(&mut self) {
-        let node = self.handle.0.node.borrow();
+        let node = self.handle.shared.node.borrow();
         let (commit, leads) = (node.view().commit(), node.view().role() == Role::Leader);
         let before = core::mem::replace(&mut self.commit, commit);
         if leads {
@@ -361,14 +361,14 @@ impl<S: Storage, N: Transport> Driver<S, N> {
 
     /// Logs each change of the role, the term or the leader.
     fn log_role(&mut self) {
-        let node = self.handle.0.node.borrow();
+        let node = self.handle.shared.node.borrow();
         let view = node.view();
         let present = (view.role(), view.term(), view.leader());
         if self.logged != Some(present) {
             self.logged = Some(present);
-            self.handle.0.pipelines.forget_latency();
+            self.handle.shared.pipelines.forget_latency();
             let (role, term, leader) = present;
-            let changes = &self.handle.0.changes;
+            let changes = &self.handle.shared.changes;
             let reason = changes.borrow_mut().settle(role, term, leader).reason();
             match leader {
                 None => {
@@ -388,7 +388,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
 
     /// Gives the network each new configuration.
     fn configure_network(&mut self) {
-        let node = self.handle.0.node.borrow();
+        let node = self.handle.shared.node.borrow();
         let view = node.view();
         let configuration = view.configuration();
         if self.configuration == *configuration {
@@ -402,7 +402,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         }
         self.configuration = configuration.clone();
         drop(node);
-        self.handle.0.pipelines.forget_latency();
+        self.handle.shared.pipelines.forget_latency();
         self.network.set_members(&self.configuration);
     }
 }

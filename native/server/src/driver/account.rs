@@ -55,7 +55,7 @@ impl NodeHandle {
     /// Opens the account of a connection. `waker` must wake the connection's task for as long as
     /// that runs: for a turn, for a new report of its output, and for an eviction.
     pub(crate) fn open_account(&self, waker: &Waker) -> Account {
-        let mut ledger = self.0.ledger.borrow_mut();
+        let mut ledger = self.shared.ledger.borrow_mut();
         ledger.last_id.0 += 1;
         let id = ledger.last_id;
         let task = Rc::new(Task {
@@ -76,15 +76,15 @@ impl NodeHandle {
 
     /// What all client connections hold.
     pub(crate) fn buffered(&self) -> Totals {
-        self.0.ledger.borrow().accounts.totals()
+        self.shared.ledger.borrow().accounts.totals()
     }
 
     pub(super) fn enforce_accounts(&self, now: Time) {
         let Ledger {
             accounts, tasks, ..
-        } = &mut *self.0.ledger.borrow_mut();
+        } = &mut *self.shared.ledger.borrow_mut();
         accounts.count_held(now, || {
-            let clients = self.0.clients.borrow();
+            let clients = self.shared.clients.borrow();
             let of_account = |(conn, bytes): (&ConnId, &usize)| {
                 let id = clients.get(conn)?.account?;
                 tasks
@@ -110,7 +110,7 @@ impl NodeHandle {
 impl Account {
     /// Charges the events that the node holds for this connection to this account.
     pub(crate) fn attach(&self, conn: ConnId) {
-        if let Some(client) = self.node.0.clients.borrow_mut().get_mut(&conn) {
+        if let Some(client) = self.node.shared.clients.borrow_mut().get_mut(&conn) {
             client.account = Some(self.id);
         }
     }
@@ -146,10 +146,12 @@ impl Account {
         ask: impl FnOnce(&mut Accounts) -> bool,
     ) -> bool {
         let is_large = bytes >= limits.large;
-        if self.is_read_waiting() || is_large && !self.node.0.turns.take(bytes, &self.task.waker) {
+        if self.is_read_waiting()
+            || is_large && !self.node.shared.turns.take(bytes, &self.task.waker)
+        {
             return false;
         }
-        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+        let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
         let is_admitted = ask(accounts);
         if self.was_read_refused.replace(!is_admitted) && is_admitted {
             accounts.stop_waiting(self.id);
@@ -166,7 +168,7 @@ impl Account {
     /// Gives up the read that waits, if there is one.
     pub(crate) fn stop_waiting(&self) {
         if self.was_read_refused.replace(false) {
-            let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+            let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
             accounts.stop_waiting(self.id);
             self.ring_if_contended(accounts);
         }
@@ -175,7 +177,7 @@ impl Account {
     /// Whether the next read waits for other connections, which can take long.
     #[inline]
     pub(crate) fn is_read_waiting(&self) -> bool {
-        let ledger = &self.node.0.ledger;
+        let ledger = &self.node.shared.ledger;
         self.was_read_refused.get() && ledger.borrow().accounts.is_read_waiting(self.id)
     }
 
@@ -194,7 +196,7 @@ impl Account {
         output.taken = (output.taken + before).saturating_sub(queued.unwrap_or(0));
         output.awaits_server =
             queued.map_or_else(|| socket.is_some_and(Socket::has_room), |it| it == 0);
-        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+        let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
         accounts.report_output(self.id, output, self.node.now());
         self.ring_if_contended(accounts);
     }
@@ -202,7 +204,7 @@ impl Account {
     /// Whether more may be read of a request that has this length in all. If not, the task is woken
     /// for its turn.
     pub(crate) fn may_receive(&self, length: usize) -> bool {
-        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+        let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
         let may_receive = accounts.may_receive(self.id, length, || self.node.now());
         if !may_receive {
             self.ring_if_contended(accounts);
@@ -214,7 +216,7 @@ impl Account {
     /// How many bytes to read at once, if `usual` is enough for speed and the present request lacks
     /// `missing`. Whatever comes after that request may have to be kept.
     pub(crate) fn read_size(&self, usual: usize, missing: usize) -> usize {
-        if self.node.0.ledger.borrow().accounts.is_input_tight() {
+        if self.node.shared.ledger.borrow().accounts.is_input_tight() {
             missing.max(self.node.flow().large).min(usual)
         } else {
             usual
@@ -225,7 +227,7 @@ impl Account {
     pub(crate) fn report_input(&self, input: Input) {
         if (input.bytes > 0 || input.awaits_client || self.has_input.get()) && self.check().is_ok()
         {
-            let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+            let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
             accounts.report_input(self.id, input, self.node.now());
             self.has_input
                 .set(input.bytes > 0 || input.awaits_client || accounts.is_receiving(self.id));
@@ -238,21 +240,21 @@ impl Account {
         if !self.has_input.replace(false) {
             return;
         }
-        let accounts = &mut self.node.0.ledger.borrow_mut().accounts;
+        let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
         accounts.finish_request(self.id);
         self.ring_if_contended(accounts);
     }
 
     fn ring_if_contended(&self, accounts: &Accounts) {
         if accounts.is_contended() {
-            self.node.0.disk.wakeup.notify_one();
+            self.node.shared.disk.wakeup.notify_one();
         }
     }
 }
 
 impl Drop for Account {
     fn drop(&mut self) {
-        let mut ledger = self.node.0.ledger.borrow_mut();
+        let mut ledger = self.node.shared.ledger.borrow_mut();
         ledger.tasks.remove(&self.id);
         ledger.accounts.forget(self.id);
         self.ring_if_contended(&ledger.accounts);

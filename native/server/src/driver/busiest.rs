@@ -13,12 +13,12 @@ use super::handle::NodeHandle;
 
 impl NodeHandle {
     pub(crate) fn activity(&self) -> &Activity {
-        &self.0.activity
+        &self.shared.activity
     }
 
     /// Counts bytes that a connection has received or sent.
     pub(crate) fn count_bytes(&self, conn: ConnId, bytes: usize) {
-        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
+        if let Some(client) = self.shared.clients.borrow_mut().get_mut(&conn) {
             client.meter.count(0, bytes);
         }
     }
@@ -26,7 +26,7 @@ impl NodeHandle {
     /// The `limit` sessions with the most requests, those with the most bytes, and the busiest
     /// addresses without a session.
     pub(crate) fn busiest_clients(&self, limit: usize, now: Instant) -> Vec<BusyClient> {
-        let clients = self.0.clients.borrow();
+        let clients = self.shared.clients.borrow();
         let rates = clients
             .iter()
             .map(|(conn, client)| (*conn, client.meter.rates(now)));

@@ -21,7 +21,7 @@ pub(crate) struct Served(NodeHandle);
 
 impl Drop for Served {
     fn drop(&mut self) {
-        let served = &self.0.0.served;
+        let served = &self.0.shared.served;
         served.set(served.get() - 1);
     }
 }
@@ -29,21 +29,21 @@ impl Drop for Served {
 impl NodeHandle {
     /// Counts a connection until the value is dropped.
     pub(crate) fn serving(&self) -> Served {
-        self.0.served.set(self.0.served.get() + 1);
+        self.shared.served.set(self.shared.served.get() + 1);
         Served(self.clone())
     }
 
     /// Whether this server stops, and sends its clients away.
     pub(crate) fn is_leaving(&self) -> bool {
-        self.0.is_leaving.get()
+        self.shared.is_leaving.get()
     }
 
     /// Takes no further request, and closes each connection when its earlier ones are answered. Returns how many there
     /// were.
     pub(crate) async fn send_clients_away(&self) -> usize {
         let (clients, until) = (self.connections(), Instant::now() + LIMIT);
-        self.0.is_leaving.set(true);
-        while 0 < self.0.served.get() && Instant::now() < until {
+        self.shared.is_leaving.set(true);
+        while 0 < self.shared.served.get() && Instant::now() < until {
             self.disconnect_idle(PORTION, |_| true);
             sleep(INTERVAL).await;
         }
@@ -61,8 +61,8 @@ impl NodeHandle {
 
     /// Disconnects up to `count` of the wanted clients that await no reply, the newest first.
     fn disconnect_idle(&self, count: usize, is_wanted: impl Fn(&Client) -> bool) -> usize {
-        let clients = self.0.clients.borrow();
-        let stepped = self.0.queues.borrow().stepped;
+        let clients = self.shared.clients.borrow();
+        let stepped = self.shared.queues.borrow().stepped;
         let newest_first = clients.iter().rev();
         let idle = newest_first
             .filter(|(_, client)| client.waits_for_nothing(stepped) && is_wanted(client));

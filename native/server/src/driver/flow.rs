@@ -19,12 +19,12 @@ const BESIDE_REQUEST: usize = 256;
 impl NodeHandle {
     /// The limits of this server's windows and queues.
     pub(crate) fn flow(&self) -> Limits {
-        self.0.flow.get()
+        self.shared.flow.get()
     }
 
     /// Reports the bytes that have arrived of a request, before it is passed on.
     pub(crate) fn receiving(&self, bytes: usize) {
-        let mut requests = self.0.long_requests.borrow_mut();
+        let mut requests = self.shared.long_requests.borrow_mut();
         if requests.warns(bytes, &self.flow(), || self.now()) {
             self.notify(NodeInput::LongRequest);
         }
@@ -32,7 +32,7 @@ impl NodeHandle {
 
     /// Describes the limit on a write, as in "the request is ...".
     pub(crate) fn too_long(&self) -> String {
-        too_long(&self.0.node.borrow())
+        too_long(&self.shared.node.borrow())
     }
 
     /// About how many bytes the reply to a read would have now; `None` for other requests.
@@ -42,18 +42,18 @@ impl NodeHandle {
 
     /// The turns that connections take for large pieces of work, weighed in bytes.
     pub(crate) fn turns(&self) -> &Rc<Turns> {
-        &self.0.turns
+        &self.shared.turns
     }
 
     /// The window of a new connection.
     pub(crate) fn open_window(&self) -> Window {
-        Window::new(self.flow(), &self.0.pipelines)
+        Window::new(self.flow(), &self.shared.pipelines)
     }
 
     /// Counts a client as alive although none of its requests was passed on.
     pub(crate) fn touch(&self, conn: ConnId) {
-        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
-            self.0.queues.borrow_mut().touch(conn, client);
+        if let Some(client) = self.shared.clients.borrow_mut().get_mut(&conn) {
+            self.shared.queues.borrow_mut().touch(conn, client);
         }
     }
 
@@ -61,7 +61,10 @@ impl NodeHandle {
     /// sink's `resume` is called when it is the connection's turn.
     pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
         let bytes = (length + BESIDE_REQUEST) as u64;
-        let (mut clients, mut queues) = (self.0.clients.borrow_mut(), self.0.queues.borrow_mut());
+        let (mut clients, mut queues) = (
+            self.shared.clients.borrow_mut(),
+            self.shared.queues.borrow_mut(),
+        );
         let Some(client) = clients.get_mut(&conn) else {
             return true;
         };
@@ -82,11 +85,11 @@ impl NodeHandle {
 
     /// Calls the connections for whose writes there is room now.
     pub(super) fn resume_writes(&self, now: Time) {
-        let mut queues = self.0.queues.borrow_mut();
+        let mut queues = self.shared.queues.borrow_mut();
         if queues.line.is_empty() {
             return;
         }
-        let (mut clients, mut room) = (self.0.clients.borrow_mut(), self.room(&queues));
+        let (mut clients, mut room) = (self.shared.clients.borrow_mut(), self.room(&queues));
         while let Some(conn) = queues.line.call(&mut room, now) {
             if let Some(client) = clients.get_mut(&conn) {
                 client.turn = Turn::Called;
@@ -106,7 +109,7 @@ impl NodeHandle {
         let Some(ended) = lease.filter(|until| *until <= self.now()) else {
             return true;
         };
-        self.0.queues.borrow_mut().unleased.insert(conn, ended);
+        self.shared.queues.borrow_mut().unleased.insert(conn, ended);
         if has_made_room() {
             self.touch(conn);
         }
@@ -115,14 +118,18 @@ impl NodeHandle {
 
     pub(super) fn resume_backlogs(&self) {
         let mut woken = 0;
-        self.0.queues.borrow_mut().unleased.retain(|conn, ended| {
-            let waits = self.with_view(|view| view.session_lease(*conn)) == Some(*ended);
-            if !waits && let Some(client) = self.0.clients.borrow_mut().get_mut(conn) {
-                self.0.pace_wake(woken, client);
-                woken += 1;
-                client.sink.resume();
-            }
-            waits
-        });
+        self.shared
+            .queues
+            .borrow_mut()
+            .unleased
+            .retain(|conn, ended| {
+                let waits = self.with_view(|view| view.session_lease(*conn)) == Some(*ended);
+                if !waits && let Some(client) = self.shared.clients.borrow_mut().get_mut(conn) {
+                    self.shared.pace_wake(woken, client);
+                    woken += 1;
+                    client.sink.resume();
+                }
+                waits
+            });
     }
 }

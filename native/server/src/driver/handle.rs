@@ -78,7 +78,9 @@ pub(crate) enum Reading {
 
 /// A handle to the node of this process. It is cheap to clone and stays on the thread of the driver.
 #[derive(Clone)]
-pub struct NodeHandle(pub(super) Rc<Shared>);
+pub struct NodeHandle {
+    pub(super) shared: Rc<Shared>,
+}
 
 /// What the handles and the driver share. Each part is borrowed for the length of one call only.
 pub(super) struct Shared {
@@ -181,7 +183,12 @@ struct Caller<'a> {
 impl Drop for Caller<'_> {
     fn drop(&mut self) {
         let Self { handle, tag } = *self;
-        let unanswered = handle.0.queues.borrow_mut().admin_requests.remove(&tag);
+        let unanswered = handle
+            .shared
+            .queues
+            .borrow_mut()
+            .admin_requests
+            .remove(&tag);
         if unanswered.is_some() {
             handle.notify(NodeInput::CallerGone { tag });
         }
@@ -255,63 +262,65 @@ impl NodeHandle {
             line: WriteLine::new(flow),
             ..Queues::default()
         };
-        Self(Rc::new(Shared {
-            node: RefCell::new(node),
-            clock: Cell::new(clock),
-            clients: RefCell::default(),
-            queues: RefCell::new(queues),
-            counters: Cell::default(),
-            entry_bytes: Cell::default(),
-            disk,
-            limit: Cell::new(limit),
-            uncounted: Rc::default(),
-            peer_probe: OnceCell::new(),
-            limits: Cell::default(),
-            addresses: Addresses::default(),
-            flow: Cell::new(flow),
-            turns: Turns::new(flow.step),
-            wakes: Turns::new(WAKE_PORTION),
-            ledger: RefCell::new(Ledger::new(&flow)),
-            pipelines: Rc::default(),
-            changes: RefCell::default(),
-            served: Cell::new(0),
-            long_requests: RefCell::default(),
-            is_leaving: Cell::new(false),
-            flight: FlightRecorder::default(),
-            step_delays: StepDelays::default(),
-            activity: Rc::new(Activity::new(Instant::now())),
-            troubles: RefCell::default(),
-            started: Instant::now(),
-        }))
+        Self {
+            shared: Rc::new(Shared {
+                node: RefCell::new(node),
+                clock: Cell::new(clock),
+                clients: RefCell::default(),
+                queues: RefCell::new(queues),
+                counters: Cell::default(),
+                entry_bytes: Cell::default(),
+                disk,
+                limit: Cell::new(limit),
+                uncounted: Rc::default(),
+                peer_probe: OnceCell::new(),
+                limits: Cell::default(),
+                addresses: Addresses::default(),
+                flow: Cell::new(flow),
+                turns: Turns::new(flow.step),
+                wakes: Turns::new(WAKE_PORTION),
+                ledger: RefCell::new(Ledger::new(&flow)),
+                pipelines: Rc::default(),
+                changes: RefCell::default(),
+                served: Cell::new(0),
+                long_requests: RefCell::default(),
+                is_leaving: Cell::new(false),
+                flight: FlightRecorder::default(),
+                step_delays: StepDelays::default(),
+                activity: Rc::new(Activity::new(Instant::now())),
+                troubles: RefCell::default(),
+                started: Instant::now(),
+            }),
+        }
     }
 
     /// Packs a part of the tree more tightly. Returns where to continue.
     pub(crate) fn repack(&self, cursor: RepackCursor) -> Option<RepackCursor> {
-        self.0.node.borrow_mut().repack(cursor)
+        self.shared.node.borrow_mut().repack(cursor)
     }
 
     /// The present time on the node's clock.
     pub(crate) fn now(&self) -> Time {
-        self.0.clock.get().now()
+        self.shared.clock.get().now()
     }
 
     /// The longest time by which a step started late, within the last one to two minutes.
     pub(crate) fn longest_step_delay(&self) -> Span {
-        self.0.step_delays.longest(self.now())
+        self.shared.step_delays.longest(self.now())
     }
 
     /// The time since the node was loaded.
     pub(crate) fn uptime(&self) -> Duration {
-        self.0.started.elapsed()
+        self.shared.started.elapsed()
     }
 
     pub(crate) fn troubles(&self) -> RefMut<'_, TroubleLog> {
-        self.0.troubles.borrow_mut()
+        self.shared.troubles.borrow_mut()
     }
 
     /// What records the last minutes.
     pub(crate) fn flight(&self) -> &FlightRecorder {
-        &self.0.flight
+        &self.shared.flight
     }
 
     /// Opens a client connection. An `address` of the form `IP:PORT` identifies the client by its IP address.
@@ -319,11 +328,11 @@ impl NodeHandle {
     /// # Errors
     /// If there are too many connections.
     pub fn open(&self, address: String, sink: Box<dyn ClientSink>) -> Result<ConnId, TooMany> {
-        let uncounted = Rc::strong_count(&self.0.uncounted) - 1;
+        let uncounted = Rc::strong_count(&self.shared.uncounted) - 1;
         if self.connections().saturating_sub(uncounted) >= self.connection_limit() {
             return Err(TooMany);
         }
-        let place = self.0.addresses.take_place(&address);
+        let place = self.shared.addresses.take_place(&address);
         Ok(self.add_client(address, sink, Some(place)))
     }
 
@@ -334,13 +343,13 @@ impl NodeHandle {
 
     /// The setting `connections`.
     pub(crate) fn connection_limit(&self) -> usize {
-        self.0.limit.get()
+        self.shared.limit.get()
     }
 
     /// Changes the limits on new connections. Those that are open stay.
     pub(crate) fn limit_connections(&self, total: usize, per_address: u32) {
-        self.0.limit.set(total);
-        self.0.limits.set(ClientLimits {
+        self.shared.limit.set(total);
+        self.shared.limits.set(ClientLimits {
             connections_per_address: per_address,
             ..self.limits()
         });
@@ -352,16 +361,16 @@ impl NodeHandle {
         sink: Box<dyn ClientSink>,
         place: Option<ConnectionPermit>,
     ) -> ConnId {
-        let mut clients = self.0.clients.borrow_mut();
-        let mut queues = self.0.queues.borrow_mut();
+        let mut clients = self.shared.clients.borrow_mut();
+        let mut queues = self.shared.queues.borrow_mut();
         queues.last_conn = queues.last_conn.next();
         let conn = queues.last_conn;
         let mut client = Client {
             sink,
-            _uncounted: place.is_none().then(|| Rc::clone(&self.0.uncounted)),
+            _uncounted: place.is_none().then(|| Rc::clone(&self.shared.uncounted)),
             place,
             opened: Instant::now(),
-            meter: self.0.activity.meter(&address),
+            meter: self.shared.activity.meter(&address),
             account: None,
             turn: Turn::Outside,
             last_input: 0,
@@ -372,27 +381,27 @@ impl NodeHandle {
         };
         queues.push(&mut client, NodeInput::ClientOpened { conn, address });
         clients.insert(conn, client);
-        self.0.disk.wakeup.notify_one();
+        self.shared.disk.wakeup.notify_one();
         conn
     }
 
     /// What one client may take.
     pub(crate) fn limits(&self) -> ClientLimits {
-        self.0.limits.get()
+        self.shared.limits.get()
     }
 
     /// Call this before the first client connects. `share` is that of an enforced memory budget.
     pub(crate) fn set_limits(&self, limits: ClientLimits, share: Option<u64>) {
-        self.0.limits.set(limits);
+        self.shared.limits.set(limits);
         let flow = self.with_view(|view| Limits::new(view.settings(), limits.unsent_bytes));
         let flow = flow.within(share);
-        self.0.flow.set(flow);
-        self.0.ledger.borrow_mut().accounts = Accounts::new(&flow);
+        self.shared.flow.set(flow);
+        self.shared.ledger.borrow_mut().accounts = Accounts::new(&flow);
     }
 
     /// Whether the address in `IP:PORT` has as many connections as it may have.
     pub(crate) fn is_crowded(&self, address: &str) -> bool {
-        self.limits().connections_per_address <= self.0.addresses.count(address)
+        self.limits().connections_per_address <= self.shared.addresses.count(address)
     }
 
     /// Adds an identity to a connection. It counts for the requests that come after this call.
@@ -410,16 +419,17 @@ impl NodeHandle {
     /// Like [`Self::request`], for any request that a node takes. `bytes` is about the size of the
     /// request and its reply, if that is known.
     pub(crate) fn submit(&self, conn: ConnId, tag: u64, request: NodeRequest, bytes: usize) {
-        let mut clients = self.0.clients.borrow_mut();
+        let mut clients = self.shared.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
             return;
         };
         client.meter.count(1, 0);
-        if let Some(weight) = self.0.activity.sample(bytes) {
-            let count = &mut |path: &str, bytes| self.0.activity.count_path(path, bytes, weight);
+        if let Some(weight) = self.shared.activity.sample(bytes) {
+            let count =
+                &mut |path: &str, bytes| self.shared.activity.count_path(path, bytes, weight);
             self.with_view(|view| visit_paths(&request, view.machine().tree(), count));
         }
-        let mut queues = self.0.queues.borrow_mut();
+        let mut queues = self.shared.queues.borrow_mut();
         let operation = Operation::of(&request);
         let may_be_now = operation == Operation::Read || operation == Operation::Other;
         let since = may_be_now.then(|| self.begin_read()).flatten();
@@ -437,7 +447,7 @@ impl NodeHandle {
             audited: Audited::of(&request),
         });
         queues.push(client, NodeInput::Client { conn, tag, request });
-        self.0.disk.wakeup.notify_one();
+        self.shared.disk.wakeup.notify_one();
     }
 
     /// Answers a request beside the steps, if the node can.
@@ -448,7 +458,7 @@ impl NodeHandle {
         tag: u64,
         request: &Request,
     ) -> bool {
-        let (node, now) = (self.0.node.borrow(), self.now());
+        let (node, now) = (self.shared.node.borrow(), self.now());
         if let Request::Read(read) = request
             && let Some(listing) = node
                 .listing_at(now, conn, read)
@@ -460,7 +470,7 @@ impl NodeHandle {
         let ReadNow::Now(reply) = node.read_at(now, conn, request) else {
             return false;
         };
-        let stored = || config_znode::stored(&self.0.node);
+        let stored = || config_znode::stored(&self.shared.node);
         sink.reply(tag, config_znode::shown(reply, sink.reader(tag), stored));
         true
     }
@@ -474,16 +484,16 @@ impl NodeHandle {
         path: &str,
         answer: impl FnOnce(DataNow<'_>) -> bool,
     ) -> bool {
-        let mut clients = self.0.clients.borrow_mut();
+        let mut clients = self.shared.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
             return false;
         };
-        let mut queues = self.0.queues.borrow_mut();
+        let mut queues = self.shared.queues.borrow_mut();
         if !client.is_in_step(queues.stepped) {
             return false;
         }
         let since = self.begin_read();
-        let node = self.0.node.borrow();
+        let node = self.shared.node.borrow();
         let Some(reply) = node.data_at(now, conn, path) else {
             return false;
         };
@@ -493,8 +503,8 @@ impl NodeHandle {
         }
         client.meter.count(1, 0);
         let bytes = data.map_or(0, <[u8]>::len);
-        if let Some(weight) = self.0.activity.sample(bytes) {
-            self.0.activity.count_path(path, bytes, weight);
+        if let Some(weight) = self.shared.activity.sample(bytes) {
+            self.shared.activity.count_path(path, bytes, weight);
         }
         self.end_read(conn, client, &mut queues, since);
         true
@@ -526,9 +536,9 @@ impl NodeHandle {
     /// Answers a read from the present state, for a client at this address that has no session.
     pub(crate) fn read(&self, read: Read, address: &str, ids: Vec<Identity>) -> Reading {
         let moved = self.with_view(|view| read_bytes(&read, view.machine().tree()));
-        self.0.activity.meter(address).count(1, moved);
-        if let Some(weight) = self.0.activity.sample(moved) {
-            self.0.activity.count_path(&read.path, moved, weight);
+        self.shared.activity.meter(address).count(1, moved);
+        if let Some(weight) = self.shared.activity.sample(moved) {
+            self.shared.activity.count_path(&read.path, moved, weight);
         }
         let bytes = self.reply_bytes(&Request::Read(read.clone()));
         let (zxid, machine) = self.with_view(|view| (view.applied(), view.machine().clone()));
@@ -537,7 +547,7 @@ impl NodeHandle {
             result: machine.read(SessionId(0), &read, &ids),
         };
         if bytes < Some(self.flow().step) {
-            let stored = || config_znode::stored(&self.0.node);
+            let stored = || config_znode::stored(&self.shared.node);
             Reading::Done(config_znode::shown(build(), Reader::Otterkeeper, stored))
         } else {
             Reading::Long(Box::new(build))
@@ -558,14 +568,14 @@ impl NodeHandle {
 
     /// Tells the node something in its next step, in order with the inputs of clients.
     pub(crate) fn notify(&self, notice: NodeInput) {
-        self.0.queues.borrow_mut().clients.push(notice);
-        self.0.disk.wakeup.notify_one();
+        self.shared.queues.borrow_mut().clients.push(notice);
+        self.shared.disk.wakeup.notify_one();
     }
 
     fn queue(&self, conn: ConnId, input: NodeInput) {
-        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
-            self.0.queues.borrow_mut().push(client, input);
-            self.0.disk.wakeup.notify_one();
+        if let Some(client) = self.shared.clients.borrow_mut().get_mut(&conn) {
+            self.shared.queues.borrow_mut().push(client, input);
+            self.shared.disk.wakeup.notify_one();
         }
     }
 
@@ -576,16 +586,16 @@ impl NodeHandle {
 
     /// Forgets a connection.
     pub(super) fn take_out(&self, conn: ConnId) -> Option<Client> {
-        let client = self.0.clients.borrow_mut().remove(&conn)?;
+        let client = self.shared.clients.borrow_mut().remove(&conn)?;
         let gone = NodeInput::ClientGone { conn };
-        self.0.queues.borrow_mut().clients.push(gone);
-        self.0.disk.wakeup.notify_one();
+        self.shared.queues.borrow_mut().clients.push(gone);
+        self.shared.disk.wakeup.notify_one();
         Some(client)
     }
 
     /// Looks at the node. `look` must not call the handle.
     pub fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> R {
-        look(self.0.node.borrow().view())
+        look(self.shared.node.borrow().view())
     }
 
     /// Passes an operator's request on and waits for its end. If the future is dropped, a
@@ -619,7 +629,7 @@ impl NodeHandle {
 
     async fn operate(&self, request: impl FnOnce(u64) -> NodeInput) -> Result<(), String> {
         let (tag, answer) = {
-            let mut queues = self.0.queues.borrow_mut();
+            let mut queues = self.shared.queues.borrow_mut();
             queues.last_admin += 1;
             let tag = queues.last_admin;
             let (sender, answer) = oneshot::channel();
@@ -628,7 +638,7 @@ impl NodeHandle {
             (tag, answer)
         };
         let _caller = Caller { handle: self, tag };
-        self.0.disk.wakeup.notify_one();
+        self.shared.disk.wakeup.notify_one();
         answer
             .await
             .unwrap_or_else(|_| Err("the server is stopping".into()))
@@ -637,38 +647,38 @@ impl NodeHandle {
     /// Sets the component that identifies servers for the node. Later calls have no effect.
     pub fn set_peer_probe(&self, probe: Box<dyn PeerProbe>) {
         // An error means that there is one already.
-        let _ = self.0.peer_probe.set(probe);
+        let _ = self.shared.peer_probe.set(probe);
     }
 
     /// Has the probe identify a server, and passes the answer to the node.
     pub(super) fn identify_server(&self, question: u64, id: NodeId, address: String) {
         let handle = self.clone();
         spawn_local(async move {
-            let replica = match handle.0.peer_probe.get() {
+            let replica = match handle.shared.peer_probe.get() {
                 Some(probe) => probe.meet(id, address).await,
                 None => None,
             };
             let answer = NodeInput::Identified { question, replica };
-            handle.0.queues.borrow_mut().clients.push(answer);
-            handle.0.disk.wakeup.notify_one();
+            handle.shared.queues.borrow_mut().clients.push(answer);
+            handle.shared.disk.wakeup.notify_one();
         });
     }
 
     /// How many client connections there are.
     #[must_use]
     pub fn connections(&self) -> usize {
-        self.0.clients.borrow().len()
+        self.shared.clients.borrow().len()
     }
 
     /// The last changes of the role, the term or the leader.
     pub(crate) fn role_changes(&self) -> RoleChanges {
-        self.0.changes.borrow().clone()
+        self.shared.changes.borrow().clone()
     }
 
     /// Counters since the start of the process.
     #[must_use]
     pub fn counters(&self) -> Counters {
-        self.0.counters.get()
+        self.shared.counters.get()
     }
 
     /// How many reads there were if their durations count so many. A timed read counts for those beside it too, and the
@@ -682,7 +692,7 @@ impl NodeHandle {
     /// Bytes of the last, the smallest and the largest entry since the start of the process. On a leader these are its
     /// proposals.
     pub(crate) fn proposal_bytes(&self) -> Option<(u64, u64, u64)> {
-        self.0.entry_bytes.get()
+        self.shared.entry_bytes.get()
     }
 
     /// Passes a message from a peer on.
@@ -697,13 +707,13 @@ impl NodeHandle {
 
     /// Queues an input in order with the messages of peers.
     pub(crate) fn hear(&self, input: NodeInput) {
-        self.0.queues.borrow_mut().peers.push(input);
-        self.0.disk.wakeup.notify_one();
+        self.shared.queues.borrow_mut().peers.push(input);
+        self.shared.disk.wakeup.notify_one();
     }
 
     pub(super) fn count(&self, change: impl FnOnce(&mut Counters)) {
-        let mut counters = self.0.counters.get();
+        let mut counters = self.shared.counters.get();
         change(&mut counters);
-        self.0.counters.set(counters);
+        self.shared.counters.set(counters);
     }
 }

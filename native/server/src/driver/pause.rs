@@ -43,7 +43,7 @@ impl PauseTimer {
             };
             if self.liveness.check(paused, &node.flow()) {
                 node.touch(conn);
-                node.0.disk.wakeup.notify_one();
+                node.shared.disk.wakeup.notify_one();
             }
         }
     }
