@@ -118,13 +118,13 @@ impl Limits {
     #[must_use]
     pub fn with_flaw(mut self, flaw: Option<Flaw>) -> Self {
         self.flaw = flaw;
-        if self.has(Flaw::RepliesNotCounted) {
+        if self.has_planted_bug(Flaw::RepliesNotCounted) {
             self.unanswered = usize::MAX;
         }
         self
     }
 
-    fn has(&self, flaw: Flaw) -> bool {
+    fn has_planted_bug(&self, flaw: Flaw) -> bool {
         flaw.is(self.flaw)
     }
 
@@ -141,7 +141,7 @@ impl Limits {
     /// The turns that connections take for large requests and replies.
     #[must_use]
     pub fn turns<K: Ord + Copy, T>(&self) -> Turns<K, T> {
-        Turns::new(match self.has(Flaw::NoTurns) {
+        Turns::new(match self.has_planted_bug(Flaw::NoTurns) {
             false => self.step,
             true => usize::MAX,
         })

@@ -263,7 +263,7 @@ impl Lifecycle {
         self.has_stopped = true;
     }
 
-    fn has(&self, flaw: Flaw) -> bool {
+    fn has_planted_bug(&self, flaw: Flaw) -> bool {
         flaw.is(self.settings.planted)
     }
 }

@@ -271,7 +271,8 @@ impl Raft {
             return Err(damaged(what));
         }
         // A vote holds for its whole term, across restarts (paper, section 5.2).
-        vote.voted_for.take_if(|_| config.has(Flaw::ForgetVote));
+        vote.voted_for
+            .take_if(|_| config.has_planted_bug(Flaw::ForgetVote));
         let covered = snapshot.as_ref().map_or(Index(0), |meta| meta.last.index);
         // The hint may be newer than the end of the log, if an unsynced tail was lost.
         let commit = commit_hint.clamp(covered, log.last().index);
@@ -349,7 +350,7 @@ impl Raft {
         let timer = self.timer;
         // Requests from an old term are answered, so that their senders learn the current one
         // (paper, section 5.1).
-        if self.config.has(Flaw::OldTermIgnored) && term < self.vote.term {
+        if self.config.has_planted_bug(Flaw::OldTermIgnored) && term < self.vote.term {
             return;
         }
         match message {
@@ -370,7 +371,9 @@ impl Raft {
                 ..
             } => {
                 if self.accept_leader(from, term, out) {
-                    if self.config.has(Flaw::RecoveringHearsNobody) && !self.log.contains(prev) {
+                    if self.config.has_planted_bug(Flaw::RecoveringHearsNobody)
+                        && !self.log.contains(prev)
+                    {
                         self.timer = timer;
                     }
                     self.on_append(from, prev, entries, commit, out);
@@ -381,7 +384,9 @@ impl Raft {
             Message::Heartbeat { commit, round, .. } => {
                 let mut promised = false;
                 if self.accept_leader(from, term, out) {
-                    if self.config.has(Flaw::RecoveringHearsNobody) && commit == Index(0) {
+                    if self.config.has_planted_bug(Flaw::RecoveringHearsNobody)
+                        && commit == Index(0)
+                    {
                         self.timer = timer;
                     }
                     promised = self.promise(from);
@@ -430,7 +435,9 @@ impl Raft {
             }
             Message::Appended { matched, .. } => {
                 // An ack from an earlier term may refer to entries that have since been replaced.
-                if self.check_term(term, out) || self.config.has(Flaw::AckOfOldTermCounts) {
+                if self.check_term(term, out)
+                    || self.config.has_planted_bug(Flaw::AckOfOldTermCounts)
+                {
                     self.on_appended(from, matched, out);
                 }
             }
@@ -571,7 +578,7 @@ impl Raft {
             } else {
                 self.hand_over_wrong_clock(out);
                 self.request_heartbeat_round();
-                if self.config.has(Flaw::CommitsAlone) && self.has_lost_quorum() {
+                if self.config.has_planted_bug(Flaw::CommitsAlone) && self.has_lost_quorum() {
                     self.advance_commit(out);
                 }
             }
@@ -662,7 +669,9 @@ impl Raft {
         debug_assert!(risen || self.vote.term == vote.term && self.vote.voted_for.is_none());
         if risen {
             // Messages that still wait for the disk belong to the old term.
-            let keep_acks = self.config.has(Flaw::WithheldAckSurvivesTruncation);
+            let keep_acks = self
+                .config
+                .has_planted_bug(Flaw::WithheldAckSurvivesTruncation);
             self.disk
                 .retain_withheld(|it| keep_acks && matches!(it, Message::Appended { .. }));
             self.back_off.terms = self.back_off.terms.saturating_add(1);
@@ -694,11 +703,11 @@ impl Raft {
             drop_log: cut.as_ref().is_some_and(|cut| cut.origin != Origin::Own),
             snapshot: cut.map(|cut| cut.meta),
             // A vote must survive a crash just as an entry must.
-            sync: !(self.config.has(Flaw::VoteNotSynced) && entries.is_empty()),
+            sync: !(self.config.has_planted_bug(Flaw::VoteNotSynced) && entries.is_empty()),
             entries,
             commit_hint,
         };
-        if self.config.has(Flaw::EntriesBeforeVote) {
+        if self.config.has_planted_bug(Flaw::EntriesBeforeVote) {
             return self.write_vote_last(id, records, out);
         }
         out.push(Effect::Write { id, records });

@@ -38,7 +38,7 @@ impl Liveness {
         let before = mem::replace(&mut self.unread, paused.unread);
         // A client that piles up requests and reads nothing does not keep its locks that way.
         let has_pinged = paused.unread > before && paused.unread <= limits.socket;
-        let is_waiting = !paused.has_backlog && !limits.has(Flaw::WaitingClientExpires);
+        let is_waiting = !paused.has_backlog && !limits.has_planted_bug(Flaw::WaitingClientExpires);
         !paused.is_closed && (is_waiting || has_pinged)
     }
 }

@@ -50,14 +50,14 @@ impl SendBuffer {
     /// full socket.
     pub fn took(&mut self, length: usize, limits: &Limits) -> bool {
         self.taken += length;
-        mem::take(&mut self.is_blocked) && !limits.has(Flaw::BusyReaderExpires)
+        mem::take(&mut self.is_blocked) && !limits.has_planted_bug(Flaw::BusyReaderExpires)
     }
 
     /// The socket is full. What it has taken is freed, because the client may never catch up completely.
     pub fn block(&mut self, limits: &Limits) {
         (self.is_blocked, self.was_blocked) = (true, true);
         let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
-        if is_worth_it && !limits.has(Flaw::SentBytesKept) {
+        if is_worth_it && !limits.has_planted_bug(Flaw::SentBytesKept) {
             // The account counts only what is unsent, so the rest must really be freed. A very long
             // reply is copied only near its end.
             let is_cheap = self.unsent().len() <= 8 * limits.step;

@@ -27,7 +27,8 @@ impl Room {
     }
 
     fn admits(self, bytes: u64, limits: &Limits) -> bool {
-        let has_share = self.used <= self.limit / LARGE_SHARE || limits.has(Flaw::NoWriteWindow);
+        let has_share =
+            self.used <= self.limit / LARGE_SHARE || limits.has_planted_bug(Flaw::NoWriteWindow);
         self.fits(bytes) && (bytes < limits.large as u64 || has_share)
     }
 }

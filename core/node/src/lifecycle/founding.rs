@@ -40,7 +40,7 @@ impl Lifecycle {
             .auto_join
             .map_or(Span(0), |_| AUTO_JOIN_DISCOVERY);
         self.now < self.started + self.settings.discovery.max(least)
-            && !self.has(Flaw::FoundsAtOnce)
+            && !self.has_planted_bug(Flaw::FoundsAtOnce)
     }
 
     /// All founders, if this server has the lowest ID and every other listed one is connected and

@@ -87,7 +87,7 @@ impl Lifecycle {
 
     /// Takes what a peer has shared.
     pub fn learn_acknowledged(&mut self, news: &[(Mark, Index)], node: View<'_>) {
-        if !self.has(Flaw::OldCopyAdmitted) {
+        if !self.has_planted_bug(Flaw::OldCopyAdmitted) {
             self.acknowledged.merge(news.iter().copied(), node);
         }
     }
@@ -111,13 +111,13 @@ impl Lifecycle {
         let (commit, last) = (Index(peer.acknowledged), node.last().index);
         // A peer that lags may be speaking of the replica that this one has replaced.
         let is_about_us = peer.expected == Some(self.record.replica)
-            || self.has(Flaw::ReplacementTakenForOldCopy);
+            || self.has_planted_bug(Flaw::ReplacementTakenForOldCopy);
         if !is_about_us || last >= commit {
             return Ok(());
         }
         let served = self.served.max(Served::now(node));
         let served = match served {
-            Served::Alone if self.has(Flaw::SoleVoterNotMarked) => Served::WithOthers,
+            Served::Alone if self.has_planted_bug(Flaw::SoleVoterNotMarked) => Served::WithOthers,
             served => served,
         };
         // A clone of the cluster has the same replicas, but its entries are not ours.

@@ -167,7 +167,7 @@ impl Lifecycle {
             .mirror()
             .is_some_and(|it| it.invited.contains(&id))
             && node.machine().members().wanted().member(id).is_none()
-            && (node.machine().is_mirror() || !self.has(Flaw::TakesOverAlone));
+            && (node.machine().is_mirror() || !self.has_planted_bug(Flaw::TakesOverAlone));
         let reason = match (self.settings.listed.get(&id), self.settings.auto_join) {
             (Some(address), _) if is_invited => {
                 member.address.clone_from(address);

@@ -185,8 +185,8 @@ impl Lifecycle {
         let is_young = self.age().is_some_and(|age| age < FIRST_MINUTE);
         own.origin == Origin::Empty
             && is_unchanged
-            && (is_young && !self.is_named() || self.has(Flaw::YieldsAtAnyAge))
-            && !self.has(Flaw::NeverYields)
+            && (is_young && !self.is_named() || self.has_planted_bug(Flaw::YieldsAtAnyAge))
+            && !self.has_planted_bug(Flaw::NeverYields)
     }
 
     pub(super) fn forget_old_rivals(&mut self) {

@@ -76,7 +76,8 @@ impl Lifecycle {
                 this.emit(Output::Clear);
                 this.enter(State::Empty);
             }
-            Ok(Plan::Fill(Origin::Mirror)) if !is_new && this.has(Flaw::MirrorSkipsCopy) => {}
+            Ok(Plan::Fill(Origin::Mirror))
+                if !is_new && this.has_planted_bug(Flaw::MirrorSkipsCopy) => {}
             Ok(Plan::Fill(origin)) => this.fill(origin, FEATURE_LEVEL),
             Ok(Plan::Recover(history)) => {
                 this.enter(State::Recovering(*history));
@@ -112,7 +113,7 @@ impl Lifecycle {
                 Some(advice) if self.settings.listed.len() == 1 => Err(advice.clone()),
                 _ => Ok(Plan::Resume),
             },
-            (Intent::Mirror(_), State::Filling(_)) if self.has(Flaw::CopyNotResumed) => Err(self.interrupted()),
+            (Intent::Mirror(_), State::Filling(_)) if self.has_planted_bug(Flaw::CopyNotResumed) => Err(self.interrupted()),
             (Intent::Mirror(_), _) if self.settings.cluster_id.is_some() => Err(
                 "a mirror would found a new cluster in it, which `cluster-id` forbids: remove that \
                  setting, or join the existing cluster with `otterkeeper serve` first".into()),
@@ -183,7 +184,7 @@ impl Lifecycle {
         if self.forgotten() == self.settings.forget_old_copy {
             self.amend(Output::Store, |own| own.forgotten = None);
         }
-        if self.has(Flaw::FoundingLevelForgotten) {
+        if self.has_planted_bug(Flaw::FoundingLevelForgotten) {
             self.amend(Output::Store, |own| own.level = 0);
         }
         if self.record.history().is_some() {

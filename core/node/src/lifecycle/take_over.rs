@@ -325,7 +325,9 @@ impl Lifecycle {
             } = test;
             match test.state {
                 PortState::Open => is_wanted.then(|| format!("{address} not closed")),
-                _ if test.held == Held::Alive && !self.has(Flaw::OpenConnectionsIgnored) => {
+                _ if test.held == Held::Alive
+                    && !self.has_planted_bug(Flaw::OpenConnectionsIgnored) =>
+                {
                     Some(format!(
                         "{address} takes no new connections, but an existing one is still alive (reset \
                      those too)"
@@ -349,7 +351,7 @@ impl Lifecycle {
         }
         obstacles.extend(self.login_losses(survey, node));
         // The cluster must be able to serve ZooKeeper's clients.
-        if is_wanted && !self.has(Flaw::TakesOverAlone) {
+        if is_wanted && !self.has_planted_bug(Flaw::TakesOverAlone) {
             if self.is_provisional() {
                 obstacles.extend(self.status(Some(node)).waits_for);
             } else {

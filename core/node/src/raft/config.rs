@@ -102,7 +102,7 @@ impl RaftConfig {
 
     /// Whether this node has this planted bug. Constant false in the server, which is built without them.
     #[inline]
-    pub(super) fn has(&self, bug: Flaw) -> bool {
+    pub(super) fn has_planted_bug(&self, bug: Flaw) -> bool {
         bug.is(self.planted) || bug.is(self.planted_later)
     }
 }

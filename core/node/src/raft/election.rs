@@ -22,7 +22,7 @@ impl Raft {
     /// that a node which cannot win, such as one behind a broken link, disturbs no leader (Raft
     /// dissertation, section 9.6).
     pub(super) fn become_pre_candidate(&mut self, why: RoleReason, out: &mut Vec<Effect>) {
-        if self.config.has(Flaw::NoPreVote) {
+        if self.config.has_planted_bug(Flaw::NoPreVote) {
             return self.become_candidate(false, out);
         }
         self.ballot += 1;
@@ -118,7 +118,9 @@ impl Raft {
         self.randomize_timeout();
         // The count starts from zero, because a pre-vote does not bind its voter.
         self.state = State::Candidate(match &self.state {
-            State::PreCandidate(ballot) if self.config.has(Flaw::PreVotesCount) => ballot.clone(),
+            State::PreCandidate(ballot) if self.config.has_planted_bug(Flaw::PreVotesCount) => {
+                ballot.clone()
+            }
             _ => Ballot::default(),
         });
         let why = if transfer {
@@ -130,7 +132,7 @@ impl Raft {
         // The candidate's own vote must be durable first. Otherwise it could restart and vote for
         // another candidate in the same term.
         let mut facts = self.disk.vote();
-        if self.config.has(Flaw::VoteRequestBeforeSync) {
+        if self.config.has_planted_bug(Flaw::VoteRequestBeforeSync) {
             facts = self.disk.nothing();
         }
         let own = Message::VoteReply {
@@ -157,7 +159,7 @@ impl Raft {
     ) {
         // A learner answers too: the entry that promotes it may be committed before it arrives
         // here, and then this vote may be needed (dissertation, section 4.1).
-        if self.config.has(Flaw::LearnersDoNotVote) && !self.is_voter() {
+        if self.config.has_planted_bug(Flaw::LearnersDoNotVote) && !self.is_voter() {
             return;
         }
         if term >= self.vote.term
@@ -179,7 +181,9 @@ impl Raft {
         let refused = match self.vote.voted_for {
             _ if term < own => Some(VoteRefusal::OldTerm { own }),
             // One vote per term. The same candidate gets it again, as the reply may have been lost.
-            Some(other) if other != from || self.config.has(Flaw::AskedTwiceRefused) => {
+            Some(other)
+                if other != from || self.config.has_planted_bug(Flaw::AskedTwiceRefused) =>
+            {
                 Some(VoteRefusal::VotedFor { other })
             }
             _ => self.refuse_stale_log(last),
@@ -207,7 +211,7 @@ impl Raft {
     fn refuse_stale_log(&self, theirs: LogId) -> Option<VoteRefusal> {
         let own = self.log.last();
         // Log IDs compare by term first, then by index.
-        let is_behind = theirs < own && !self.config.has(Flaw::NoLogCheck);
+        let is_behind = theirs < own && !self.config.has_planted_bug(Flaw::NoLogCheck);
         is_behind.then_some(VoteRefusal::LogBehind { own, theirs })
     }
 
@@ -215,7 +219,7 @@ impl Raft {
     /// lease, so that a removed or partitioned member cannot depose it (dissertation, section
     /// 4.2.3). If the candidate is that leader, it has stepped down.
     fn refuse_while_leader_lives(&self, candidate: NodeId) -> Option<VoteRefusal> {
-        if self.config.has(Flaw::NoLoyalty) {
+        if self.config.has_planted_bug(Flaw::NoLoyalty) {
             return None;
         }
         let promised = self.refusal_by_promise(candidate);
@@ -369,7 +373,7 @@ impl Raft {
             self.set_vote(Vote { term, voted_for });
         }
         // Within a term the vote stands, or two candidates could each collect a majority.
-        if self.config.has(Flaw::VoteForgottenOnStepDown) && was == Role::Candidate {
+        if self.config.has_planted_bug(Flaw::VoteForgottenOnStepDown) && was == Role::Candidate {
             self.vote.voted_for = None;
         }
         if was == Role::Leader {
@@ -410,7 +414,8 @@ impl Raft {
 
     /// When a member without an election timer, such as a learner, gives up on a silent leader.
     pub(super) fn forget_due(&self) -> Time {
-        let has_leader = self.leader().is_some() && !self.config.has(Flaw::LeaderNeverForgotten);
+        let has_leader =
+            self.leader().is_some() && !self.config.has_planted_bug(Flaw::LeaderNeverForgotten);
         if self.timer.due == Time::NEVER && has_leader {
             self.timer.armed + self.config.election_max + self.extra_timeout(self.timer.armed)
         } else {
@@ -421,7 +426,7 @@ impl Raft {
     /// Forgets a silent leader without campaigning, so that this node's clients are sent to other
     /// members.
     pub(super) fn forget_leader(&mut self) {
-        if self.leader().is_some() && !self.config.has(Flaw::LeaderNeverForgotten) {
+        if self.leader().is_some() && !self.config.has_planted_bug(Flaw::LeaderNeverForgotten) {
             let (leader, heard) = (None, self.now);
             self.state = State::Follower { leader, heard };
         }
@@ -437,7 +442,7 @@ impl Raft {
         // Random timeouts keep members from campaigning together and splitting the vote (paper,
         // section 5.2).
         let mut spread = self.config.election_spread.0;
-        if self.config.has(Flaw::EqualTimeouts) {
+        if self.config.has_planted_bug(Flaw::EqualTimeouts) {
             spread = 0;
         }
         self.timer.timeout = self.config.election_min;

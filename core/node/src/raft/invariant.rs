@@ -62,7 +62,10 @@ impl Raft {
                 "the log's running totals are wrong",
             ),
             (
-                named <= last.index || self.config.has(Flaw::WithheldAckSurvivesTruncation),
+                named <= last.index
+                    || self
+                        .config
+                        .has_planted_bug(Flaw::WithheldAckSurvivesTruncation),
                 "an ack is waiting for an entry that is gone",
             ),
             (

@@ -65,7 +65,7 @@ impl Membership {
     ) {
         // Learners receive the log, but count in no majority (paper, section 6).
         let mut voters: Vec<NodeId> = configuration.voters().collect();
-        if config.has(Flaw::LearnerCounts) {
+        if config.has_planted_bug(Flaw::LearnerCounts) {
             voters.extend(configuration.learners());
         }
         let old_voters = if configuration.is_joint() {
@@ -81,7 +81,7 @@ impl Membership {
         });
         // A configuration takes effect before it is committed. Its commit then proves that a
         // majority has stopped using the previous one (paper, section 6).
-        if !config.has(Flaw::ConfigurationAtCommit) {
+        if !config.has_planted_bug(Flaw::ConfigurationAtCommit) {
             self.in_force = self.list.len() - 1;
         }
     }
@@ -147,10 +147,10 @@ impl Raft {
     /// not count itself (paper, section 6).
     pub(super) fn quorum(&self) -> Quorum<'_> {
         let mut quorum = self.membership.quorum();
-        if self.config.has(Flaw::NewSetDecidesAlone) {
+        if self.config.has_planted_bug(Flaw::NewSetDecidesAlone) {
             quorum = quorum.without_old();
         }
-        if self.config.has(Flaw::RemovedLeaderCounts) && self.is_leader() {
+        if self.config.has_planted_bug(Flaw::RemovedLeaderCounts) && self.is_leader() {
             quorum = quorum.with(self.config.id);
         }
         quorum
@@ -169,7 +169,7 @@ impl Raft {
         if self.halted || !self.is_leader() {
             return Err(Unready::NotLeader);
         }
-        if !self.serving() && !self.config.has(Flaw::NoOwnTermBarrier) {
+        if !self.serving() && !self.config.has_planted_bug(Flaw::NoOwnTermBarrier) {
             return Err(Unready::OwnTerm);
         }
         let is_unfinished =
@@ -189,7 +189,7 @@ impl Raft {
                     .voters()
                     .filter(incoming)
                     .find(|id| !self.has_caught_up(*id))
-                    && !self.config.has(Flaw::PromotedUnready)
+                    && !self.config.has_planted_bug(Flaw::PromotedUnready)
                 {
                     return Err(Unready::Behind(learner));
                 }
@@ -207,7 +207,7 @@ impl Raft {
             return learner == self.config.id;
         };
         let peer = leadership.peers.iter().find(|peer| peer.id == learner);
-        if self.promotes_slow_learners && !self.config.has(Flaw::SlowDiskNeverVotes) {
+        if self.promotes_slow_learners && !self.config.has_planted_bug(Flaw::SlowDiskNeverVotes) {
             peer.is_some_and(|peer| peer.keeps_pace(self.now))
         } else {
             peer.is_some_and(|peer| peer.has_caught_up())
@@ -314,7 +314,9 @@ impl Raft {
         }
         // Another data directory under a member's ID has forgotten that member's votes and entries
         // (dissertation, section 3.8).
-        if self.config.has(Flaw::ReplicaReused) && own.configuration.member(id).is_some() {
+        if self.config.has_planted_bug(Flaw::ReplicaReused)
+            && own.configuration.member(id).is_some()
+        {
             return Ok(());
         }
         Err(match own.configuration.member(id) {
@@ -352,7 +354,7 @@ impl Raft {
         let next = self.log.last().index.next();
         if let State::Leader(leadership) = &mut self.state
             && !leadership.peers.iter().any(|peer| peer.id == from)
-            && !self.config.has(Flaw::LeaversNotTold)
+            && !self.config.has_planted_bug(Flaw::LeaversNotTold)
         {
             leadership.track_peers(&[from], configuration, next, self.now);
         }
@@ -372,7 +374,11 @@ impl Raft {
 
     /// Returns to the configuration before `from`, because the log has lost its entries from there on.
     pub(super) fn roll_back(&mut self, from: Index, out: &mut Vec<Effect>) {
-        if !self.config.has(Flaw::ConfigurationNotRolledBack) && self.membership.truncated(from) {
+        if !self
+            .config
+            .has_planted_bug(Flaw::ConfigurationNotRolledBack)
+            && self.membership.truncated(from)
+        {
             self.reconfigured(out);
         }
     }
@@ -386,7 +392,7 @@ impl Raft {
                 // Removed members stay peers for a while. Unless they learn of their removal, they
                 // campaign forever (dissertation, section 4.2.3).
                 leadership.track_peers(&audience, configuration, next, now);
-                if self.config.has(Flaw::LeaversNotTold) {
+                if self.config.has_planted_bug(Flaw::LeaversNotTold) {
                     leadership.drop_removed_peers(Span(0), now);
                 }
             }
@@ -407,7 +413,7 @@ impl Raft {
         // Until the joint configuration is committed, the old set may still decide alone (paper,
         // section 6). A new leader also commits an entry of its own first; see `reconfigure`.
         let is_committed = self.membership.index() <= self.commit && self.serving();
-        if is_committed || self.config.has(Flaw::JointLeftEarly) {
+        if is_committed || self.config.has_planted_bug(Flaw::JointLeftEarly) {
             let settled = configuration.settled();
             self.append_configuration(settled, out);
         }

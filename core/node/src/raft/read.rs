@@ -128,7 +128,7 @@ impl Raft {
         // A new leader does not know yet which earlier entries are committed, but all of them
         // precede its no-op entry (paper, section 8).
         let mut index = self.commit.max(leadership.noop_index());
-        if self.config.has(Flaw::ReadBeforeOwnTerm) {
+        if self.config.has_planted_bug(Flaw::ReadBeforeOwnTerm) {
             index = self.commit;
         }
         let waiting = &mut leadership.waiting_reads;
@@ -154,11 +154,12 @@ impl Raft {
         }
         // A deposed leader would return stale data. Only a lease, or a round that a quorum has
         // answered, rules that out (paper, section 8).
-        let confirmed = if self.lease().is_some() || self.config.has(Flaw::ReadUnconfirmed) {
-            u64::MAX
-        } else {
-            self.confirmed_round()
-        };
+        let confirmed =
+            if self.lease().is_some() || self.config.has_planted_bug(Flaw::ReadUnconfirmed) {
+                u64::MAX
+            } else {
+                self.confirmed_round()
+            };
         let State::Leader(leadership) = &mut self.state else {
             return;
         };

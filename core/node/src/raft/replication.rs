@@ -88,7 +88,7 @@ impl Raft {
     fn send_heartbeat(&self, peer: &mut Progress, out: &mut Vec<Effect>) {
         // A heartbeat has no consistency check, and beyond `matched` the peer's log may differ.
         let mut commit = self.commit.min(peer.matched);
-        if self.config.has(Flaw::CommitBeyondMatch) {
+        if self.config.has_planted_bug(Flaw::CommitBeyondMatch) {
             commit = self.commit;
         }
         peer.sent_commit = peer.sent_commit.max(commit);
@@ -150,7 +150,7 @@ impl Raft {
             _ => return None,
         };
         let mut entries = self.log.entries(prev.next(), upto, limit_bytes);
-        if self.config.has(Flaw::HoleInAppend) && entries.len() > 2 {
+        if self.config.has_planted_bug(Flaw::HoleInAppend) && entries.len() > 2 {
             entries.remove(1);
         }
         // The paper's `prevLogIndex` and `prevLogTerm`, for the follower's consistency check.
@@ -200,7 +200,7 @@ impl Raft {
             return;
         };
         // Every state needs a retry, because the message that would end it may be lost.
-        let never_retries = self.config.has(match peer.stream {
+        let never_retries = self.config.has_planted_bug(match peer.stream {
             Stream::Probe { .. } => Flaw::ProbeSentOnce,
             Stream::Replicate(_) => Flaw::WindowNotAsked,
             Stream::Snapshot { .. } => Flaw::SnapshotOfferedOnce,
@@ -336,12 +336,12 @@ impl Raft {
         }
         // Each probe is earlier than the last, so the search ends.
         let mut limit = hint.index.min(prev.prev());
-        if self.config.has(Flaw::HintBeyondProbe) {
+        if self.config.has_planted_bug(Flaw::HintBeyondProbe) {
             limit = hint.index;
         }
         let last_match = if limit < self.log.base().index {
             limit // The peer needs the snapshot, whatever its terms are.
-        } else if self.config.has(Flaw::BackOffByOne) {
+        } else if self.config.has_planted_bug(Flaw::BackOffByOne) {
             prev.prev()
         } else {
             self.log.last_common(limit, hint.term).index
@@ -420,11 +420,11 @@ impl Raft {
         let own = (self.config.id, self.own_match());
         let matched = leadership.reached(own, |peer| peer.matched);
         let mut index = self.quorum().reached(matched);
-        if self.config.has(Flaw::CommitsAlone) && self.has_lost_quorum() {
+        if self.config.has_planted_bug(Flaw::CommitsAlone) && self.has_lost_quorum() {
             index = self.own_match();
         }
         if let Some(entry) = self.log.id_at(index)
-            && (entry.term == self.vote.term || self.config.has(Flaw::CommitOldTerm))
+            && (entry.term == self.vote.term || self.config.has_planted_bug(Flaw::CommitOldTerm))
         {
             self.commit_to(index, out);
         }
@@ -433,7 +433,7 @@ impl Raft {
     /// This node's own `matchIndex`. A leader writes in parallel with its followers, so it counts
     /// only what is on its disk (dissertation, section 10.2.1).
     pub(super) fn own_match(&self) -> Index {
-        if self.config.has(Flaw::LeaderCountsBeforeSync) && self.is_leader() {
+        if self.config.has_planted_bug(Flaw::LeaderCountsBeforeSync) && self.is_leader() {
             return self.log.last().index;
         }
         self.disk.durable()
@@ -443,10 +443,10 @@ impl Raft {
     /// further, nor does the state machine without `NodeConfig::reserve_wait`.
     #[must_use]
     pub fn ready(&self) -> Index {
-        if self.config.has(Flaw::AppliesUnsynced) {
+        if self.config.has_planted_bug(Flaw::AppliesUnsynced) {
             return self.commit;
         }
-        if self.config.has(Flaw::AppliesUncommitted) {
+        if self.config.has_planted_bug(Flaw::AppliesUncommitted) {
             return self.own_match();
         }
         self.commit.min(self.own_match())

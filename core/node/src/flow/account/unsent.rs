@@ -315,8 +315,8 @@ impl Unsent {
         self.checked_at = now;
 
         // On a full link, closing a reader would only waste what it has been sent.
-        let is_link_full =
-            carried >= self.limits.least_link && !self.limits.has(Flaw::ClosesReadersOnFullLink);
+        let is_link_full = carried >= self.limits.least_link
+            && !self.limits.has_planted_bug(Flaw::ClosesReadersOnFullLink);
         self.idle_checks = if !self.is_short() {
             0
         } else if is_link_full {

@@ -42,7 +42,7 @@ impl BackOff {
 
 impl Raft {
     fn backs_off(&self) -> bool {
-        !self.config.has(Flaw::NoBackOff)
+        !self.config.has_planted_bug(Flaw::NoBackOff)
     }
 
     /// Whether the election timer may start an election. Until its vote is durable, this node has no part in the last one.
@@ -131,7 +131,7 @@ impl Raft {
     /// When the disk counts as hanging, so that this node neither leads nor campaigns.
     pub(in crate::raft) fn stall_due(&self) -> Time {
         let since = match self.disk.waits_since() {
-            Some(since) if !self.config.has(Flaw::FrozenDiskLeads) => since,
+            Some(since) if !self.config.has_planted_bug(Flaw::FrozenDiskLeads) => since,
             _ => return Time::NEVER,
         };
         let (limit, latest) = (self.config.disk_stall_limit, self.config.stall_limit_max);

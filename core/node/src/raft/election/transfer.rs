@@ -206,7 +206,7 @@ impl Raft {
         let again = transfer.asked.map(|asked| asked + self.config.heartbeat);
         // With a shorter log, the target could lose the election.
         let is_complete = transfer.refuses_since.is_some() && peer.matched >= last.index;
-        let ready = is_complete || self.config.has(Flaw::TransferUnready);
+        let ready = is_complete || self.config.has_planted_bug(Flaw::TransferUnready);
         if !ready || again.is_some_and(|again| now < again) {
             return;
         }
@@ -221,7 +221,7 @@ impl Raft {
 
     /// Campaigns because the leader transfers its leadership to this node.
     pub(in crate::raft) fn on_timeout_now(&mut self, last: LogId, out: &mut Vec<Effect>) {
-        let ready = self.log.last() >= last || self.config.has(Flaw::TransferUnready);
+        let ready = self.log.last() >= last || self.config.has_planted_bug(Flaw::TransferUnready);
         if ready && self.may_campaign() {
             self.become_candidate(true, out);
             self.wait_for_slow_voters();
@@ -247,7 +247,7 @@ impl Raft {
     }
 
     fn is_fit(&self, id: NodeId) -> bool {
-        !self.unfit.contains(&id) || self.config.has(Flaw::UnfitSuccessorChosen)
+        !self.unfit.contains(&id) || self.config.has_planted_bug(Flaw::UnfitSuccessorChosen)
     }
 
     /// Whether this voter could take over, and has stored the log up to `index`.
@@ -285,7 +285,8 @@ impl Raft {
             follows
                 && peer.answered >= lately
                 && self.membership.voters().contains(&peer.id)
-                && (!self.has_wrong_clock(peer.id) || self.config.has(Flaw::UnfitSuccessorChosen))
+                && (!self.has_wrong_clock(peer.id)
+                    || self.config.has_planted_bug(Flaw::UnfitSuccessorChosen))
         })
     }
 }

@@ -23,7 +23,7 @@ pub(in crate::raft) struct WrongClocks {
 impl Raft {
     /// Sets the members whose clocks are wrong, each with the microseconds by which it is ahead.
     pub(crate) fn set_wrong_clocks(&mut self, ahead: Vec<(NodeId, i64)>) {
-        if !self.config.has(Flaw::WrongClockLeads) {
+        if !self.config.has_planted_bug(Flaw::WrongClockLeads) {
             self.wrong_clocks.ahead = ahead;
         }
     }

@@ -71,7 +71,7 @@ impl Raft {
     pub(in crate::raft) fn lease_from(&self, peer: &Progress) -> Span {
         let own = self.config.election_min;
         let length = match self.peer_promises.iter().find(|it| it.peer == peer.id) {
-            _ if self.config.has(Flaw::PromisesAssumedEqual) => own,
+            _ if self.config.has_planted_bug(Flaw::PromisesAssumedEqual) => own,
             Some(told) if peer.promised < told.since => Span(0),
             Some(told) => told.length.min(own),
             None => own,

@@ -35,7 +35,7 @@ impl Raft {
         if self.installing.is_some() {
             return;
         }
-        if self.config.has(Flaw::StaleBelowSnapshot) && !self.log.contains(prev) {
+        if self.config.has_planted_bug(Flaw::StaleBelowSnapshot) && !self.log.contains(prev) {
             return self.reject(from, prev, out);
         }
         // Step 2, the consistency check. If this log has `prev`, then by induction it equals the
@@ -48,7 +48,7 @@ impl Raft {
             return self.reject(from, prev, out);
         }
         let end = Index(prev.index.0 + entries.len() as u64);
-        if self.config.has(Flaw::TruncateMatchingTail) {
+        if self.config.has_planted_bug(Flaw::TruncateMatchingTail) {
             self.truncate(end.max(self.commit).next(), from, out);
         }
         // Steps 3 and 4: truncate at the first conflict, and append what is new.
@@ -83,7 +83,7 @@ impl Raft {
         }
         // Step 5. Entries after `end` were not checked, and may come from another leader.
         let mut checked = end;
-        if self.config.has(Flaw::CommitBeyondMatch) {
+        if self.config.has_planted_bug(Flaw::CommitBeyondMatch) {
             checked = self.log.last().index;
         }
         self.commit_to(commit.min(checked), out);
@@ -93,12 +93,12 @@ impl Raft {
         }
         // A duplicate is acknowledged in full, because the first ack may have been lost.
         let mut matched = end;
-        if self.config.has(Flaw::RepeatNotAcked) && is_repeat {
+        if self.config.has_planted_bug(Flaw::RepeatNotAcked) && is_repeat {
             matched = self.commit.min(end);
         }
         // The leader counts the ack as a copy that survives a crash, so it waits for the sync.
         let mut facts = self.disk.log(end);
-        if self.config.has(Flaw::AckBeforeSync) {
+        if self.config.has_planted_bug(Flaw::AckBeforeSync) {
             facts = self.disk.nothing();
         }
         self.send_when_durable(from, Message::Appended { term, matched }, facts, out);
@@ -108,7 +108,7 @@ impl Raft {
     /// with the hint.
     fn reject(&mut self, leader: NodeId, prev: LogId, out: &mut Vec<Effect>) {
         let mut hint = self.log.last_common(prev.index, prev.term);
-        if self.config.has(Flaw::HintBeyondProbe) {
+        if self.config.has_planted_bug(Flaw::HintBeyondProbe) {
             hint = self.log.last();
         }
         let note = || Note::Refused { leader, prev, hint };
@@ -136,10 +136,13 @@ impl Raft {
         self.log.truncate(from);
         self.disk.truncated(from);
         // Writes in flight hold the old entries, and prove nothing about their replacements.
-        if !self.config.has(Flaw::ClaimsNotLowered) {
+        if !self.config.has_planted_bug(Flaw::ClaimsNotLowered) {
             self.disk.lower_claims(from.prev());
         }
-        if !self.config.has(Flaw::WithheldAckSurvivesTruncation) {
+        if !self
+            .config
+            .has_planted_bug(Flaw::WithheldAckSurvivesTruncation)
+        {
             self.disk.drop_acks(from);
         }
         self.note(|| Note::Truncated { from, to, leader }, out);
@@ -164,8 +167,8 @@ impl Raft {
         }
         let last = self.log.last().index;
         if commit > last
-            && !self.config.has(Flaw::CommitBeyondMatch)
-            && !self.config.has(Flaw::LostLogUnnoticed)
+            && !self.config.has_planted_bug(Flaw::CommitBeyondMatch)
+            && !self.config.has_planted_bug(Flaw::LostLogUnnoticed)
         {
             return self.halt(Halt::AcknowledgedLost { commit, last }, out);
         }
@@ -187,7 +190,7 @@ impl Raft {
         };
         // Only the term must be durable, so a slow disk here does not depose the leader.
         let mut facts = self.disk.term();
-        if self.config.has(Flaw::HeartbeatsWaitForData) {
+        if self.config.has_planted_bug(Flaw::HeartbeatsWaitForData) {
             facts = self.disk.log(self.log.last().index);
         }
         self.send_when_durable(leader, reply, facts, out);

@@ -39,8 +39,8 @@ impl Raft {
     /// sent.
     pub(in crate::raft) fn quorum_due(&self) -> Time {
         match &self.state {
-            _ if self.config.has(Flaw::NoQuorumCheck) => Time::NEVER,
-            _ if self.config.has(Flaw::CommitsAlone) => Time::NEVER,
+            _ if self.config.has_planted_bug(Flaw::NoQuorumCheck) => Time::NEVER,
+            _ if self.config.has_planted_bug(Flaw::CommitsAlone) => Time::NEVER,
             State::Leader(leadership) => self.silent_from(leadership),
             _ => Time::NEVER,
         }
@@ -87,7 +87,7 @@ impl Raft {
         let sent = sent.unwrap_or_default();
         // A reply confirms only the round that it names: a later one may not have arrived.
         peer.round = peer.round.max(round);
-        if self.config.has(Flaw::LateAnswersConfirm) {
+        if self.config.has_planted_bug(Flaw::LateAnswersConfirm) {
             peer.round = self.round;
         }
         peer.answered = peer.answered.max(sent);
@@ -96,7 +96,7 @@ impl Raft {
             // The lease counts from the sending of the round, so it ends before the follower's
             // promise, which counts from its arrival (dissertation, section 6.4.1).
             peer.promised = peer.promised.max(sent);
-            if self.config.has(Flaw::LeaseFromReceipt) {
+            if self.config.has_planted_bug(Flaw::LeaseFromReceipt) {
                 peer.promised = self.now;
             }
         }

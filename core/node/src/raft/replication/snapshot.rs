@@ -127,7 +127,7 @@ impl Raft {
     /// Whether the log has a received snapshot's last entry. If so, the entries after it must stay,
     /// because the leader may have counted them towards a majority (Figure 13, step 6).
     fn log_reaches(&self, snapshot: LogId) -> bool {
-        self.log.contains(snapshot) && !self.config.has(Flaw::DropTailOnMatch)
+        self.log.contains(snapshot) && !self.config.has_planted_bug(Flaw::DropTailOnMatch)
     }
 
     /// Compacts the log up to a snapshot of this node's own that is in force.
@@ -142,7 +142,7 @@ impl Raft {
         self.installing = None;
         // The log ends before the snapshot or conflicts with it, so all of it goes (Figure 13, step
         // 7).
-        if self.config.has(Flaw::KeepTailOnConflict) && index <= self.log.last().index {
+        if self.config.has_planted_bug(Flaw::KeepTailOnConflict) && index <= self.log.last().index {
             self.log.cut(index.next());
         } else {
             self.log.replace(&meta);
