@@ -1,6 +1,6 @@
-//! One member of the cluster: consensus, the service and its clients behind one call. This is the only module where
-//! `raft` and `service` meet. [`Node`] itself only routes. Each part of the work has a machine of its own below, and all
-//! of them work on one `Replica`.
+//! One member of the cluster: consensus, the service and its clients behind one call. This is the
+//! only module where `raft` and `service` meet. [`Node`] itself only routes. Each part of the work
+//! has its own state machine below, and all of them share one `Replica`.
 
 mod access;
 pub(crate) mod admin;
@@ -116,11 +116,10 @@ pub struct Node {
 }
 
 impl Node {
-    /// A node that starts with the state on its disk. `entropy` is 32 random bytes, the only randomness that the node
-    /// gets.
+    /// A node that starts with the state on its disk. `entropy` is its only source of randomness.
     ///
     /// # Errors
-    /// If the image cannot be the state of any run: it has a gap, a term above the vote's, or a damaged part.
+    /// If the image has a gap, a term above the vote's, or a damaged part.
     pub fn new(
         config: NodeConfig,
         boot: Boot,
@@ -233,8 +232,9 @@ impl Node {
         self.replica.machine.tree.repack(cursor)
     }
 
-    /// Handles the inputs in order, then due timers, then applies committed entries. Last it forms messages and one
-    /// write, so a larger batch of inputs means larger messages. Outputs are appended to `out`.
+    /// Handles the inputs in order, then due timers, and applies committed entries. It forms
+    /// messages and one write only after that, so a larger batch of inputs means larger messages.
+    /// Outputs are appended to `out`.
     pub fn handle(
         &mut self,
         now: Time,
@@ -245,53 +245,106 @@ impl Node {
             return;
         }
         mem::swap(&mut self.replica.out, out);
+        let mut effects = mem::take(&mut self.effects);
+
+        self.begin_step(now);
+        // Before the timers, so that a heartbeat that has arrived prevents an election.
+        self.receive_inputs(inputs, &mut effects);
+        self.fire_timers(&mut effects);
+        // Before any proposal, because a leader's duties depend on the newest state.
+        self.catch_up(now, &mut effects);
+        self.do_leader_duties(&mut effects);
+        self.submit_client_requests(&mut effects);
+        // After all proposals, so that they share one write and one message to each peer.
+        self.replicate(&mut effects);
+        // A cluster of one member commits without a message.
+        self.apply_committed();
+        // Last, because only now are this step's commit index and outputs complete.
+        self.finish_requests(&mut effects);
+
+        self.effects = effects;
+        mem::swap(&mut self.replica.out, out);
+    }
+
+    fn begin_step(&mut self, now: Time) {
         self.clients.begin_step(&self.replica);
+        // This needs the time of the previous step.
         self.forgive_lateness(now);
         self.replica.now = self.replica.now.max(now);
-        let mut effects = mem::take(&mut self.effects);
+    }
+
+    fn receive_inputs(
+        &mut self,
+        inputs: impl IntoIterator<Item = NodeInput>,
+        effects: &mut Vec<Effect>,
+    ) {
         for input in inputs {
-            self.take(input, &mut effects);
-            self.carry_out(&mut effects);
+            self.take(input, effects);
+            // The next input may depend on them, as a snapshot's part does on its offer.
+            self.carry_out(effects);
         }
-        self.replica.raft.tick(self.replica.now, &mut effects);
-        self.carry_out(&mut effects);
+    }
+
+    fn fire_timers(&mut self, effects: &mut Vec<Effect>) {
+        self.replica.raft.tick(self.replica.now, effects);
+        self.carry_out(effects);
+    }
+
+    /// Applies the committed entries, and holds back new ones if the log is full.
+    fn catch_up(&mut self, now: Time, effects: &mut Vec<Effect>) {
+        // Many entries wait for one step, so that this one's messages leave first.
         self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
         self.apply_committed();
         self.snapshots.hold_back_writes(&mut self.replica);
         if self.snapshots.take_stall(&self.replica) {
             // This fails on a follower and on a leader without a successor, which can only wait.
-            self.replica.raft.hand_over(now, None, &mut effects);
+            self.replica.raft.hand_over(now, None, effects);
         }
+    }
+
+    /// Proposes expiries, membership changes and feature levels.
+    fn do_leader_duties(&mut self, effects: &mut Vec<Effect>) {
         self.lead();
         self.members
-            .step(&mut self.replica, &self.snapshots, &mut effects);
-        self.carry_out(&mut effects);
+            .step(&mut self.replica, &self.snapshots, effects);
+        self.carry_out(effects);
         self.levels.step(&mut self.replica);
+    }
+
+    /// Proposes or forwards the clients' writes, and asks for their leases.
+    fn submit_client_requests(&mut self, effects: &mut Vec<Effect>) {
+        // Whether this member can serve its clients depends on how far it is behind.
         self.replica.lag.applied(self.replica.applied.index);
         self.replica.lag.receives_snapshot = self.snapshots.is_receiving();
         self.clients.close_during_outage(&mut self.replica);
+        // Otherwise the flush would send them to the next leader.
         self.admin
             .drop_orphans(&mut self.clients, &mut self.replica);
         self.clients.flush(&mut self.replica);
         if let Some((leader, request)) = self.clients.next_renewal(&self.replica) {
-            self.send(leader, request, &mut effects);
+            self.send(leader, request, effects);
         }
+    }
+
+    /// Hands the step's work to the disk and to the peers.
+    fn replicate(&mut self, effects: &mut Vec<Effect>) {
         self.snapshots.step(&mut self.replica);
-        self.replica.raft.flush(self.replica.now, &mut effects);
-        self.carry_out(&mut effects);
-        // A cluster of one member commits without a message.
-        self.apply_committed();
+        self.replica.raft.flush(self.replica.now, effects);
+        self.carry_out(effects);
+    }
+
+    /// Answers the operators, readers and peers whose requests this step has completed.
+    fn finish_requests(&mut self, effects: &mut Vec<Effect>) {
         self.follow_voters();
         self.facts.priorities.follow_leader(&self.replica);
         self.transfers.step(&mut self.replica);
         self.admin.step(&mut self.clients, &mut self.replica);
         self.clients.serve_confirmed(&mut self.replica);
         while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
-            self.send(to, answer, &mut effects);
+            self.send(to, answer, effects);
         }
+        // No output may follow this, or it could reach a client whose lease has ended.
         self.clients.hold_unleased(&mut self.replica);
-        self.effects = effects;
-        mem::swap(&mut self.replica.out, out);
     }
 
     /// The latest moment by which `handle` must be called again, even with no inputs.
@@ -304,10 +357,11 @@ impl Node {
         if self.applies_later {
             return replica.now;
         }
-        // A leader without peers has no heartbeats to send. Without this timer it could not notice that it stood still.
-        let watchdog = match replica.leads.is_some() && 0 < replica.machine.session_count() {
-            true => replica.now + expiry::LATE,
-            false => Time::NEVER,
+        // A leader without peers sends no heartbeats, so only this timer reveals a pause.
+        let watchdog = if replica.leads.is_some() && replica.machine.session_count() > 0 {
+            replica.now + expiry::LATE
+        } else {
+            Time::NEVER
         };
         replica
             .raft
@@ -337,8 +391,8 @@ impl Node {
         self.read_at(self.replica.now, conn, request)
     }
 
-    /// Answers the read of a znode's data as `read_at` does, but without a copy: no request is more frequent. The path must not
-    /// be empty.
+    /// Answers a read of a znode's data, the most frequent request, as `read_at` does but without a
+    /// copy. The path must not be empty.
     #[must_use]
     pub fn data_at(&self, now: Time, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
         self.clients.data_now(now, conn, path, &self.replica)
@@ -363,12 +417,12 @@ impl Node {
     }
 
     /// The reply that a [`NodeOutput::DeferredReply`] announces. The driver takes it before
-    /// the next step, and holds back the connection's later outputs until it has built and sent it.
+    /// the next step, and holds back the connection's later outputs until it has sent it.
     pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
         self.clients.take_deferred(conn)
     }
 
-    /// Hash of the replicated state and of the protocol's state. The algorithm is the same on every target.
+    /// Hash of the replicated state and of the protocol's state. It is the same on every target.
     #[must_use]
     pub fn digest(&self) -> u64 {
         let mut state = 0;
@@ -388,8 +442,8 @@ impl Node {
         state
     }
 
-    /// Hash of the state that decides what Raft does next, for programs that explore states. It leaves out times,
-    /// randomness and identifiers, and also clients, watches and the deadlines of sessions.
+    /// Hash of the state that decides what Raft does next, for programs that explore states. It
+    /// leaves out times, randomness, identifiers, clients, watches and the deadlines of sessions.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
         let mut state = 0;
@@ -455,7 +509,7 @@ impl Node {
         }
     }
 
-    /// Does the duties of a leader towards clients: it lets silent sessions expire, and removes expired znodes.
+    /// A leader's duties towards clients: it expires silent sessions, and removes expired znodes.
     fn lead(&mut self) {
         let replica = &mut self.replica;
         let term = replica.raft.is_leader().then(|| replica.raft.term());
@@ -504,7 +558,7 @@ impl Node {
             return;
         }
         let late = now.since(self.deadline().max(self.replica.now));
-        if expiry::LATE < late {
+        if late > expiry::LATE {
             expiry::extend_deadlines(late, &mut self.replica);
         }
     }
