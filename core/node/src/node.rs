@@ -385,12 +385,6 @@ impl Node {
         self.clients.read_now(now, conn, request, &self.replica)
     }
 
-    /// [`Node::read_at`] at the time of the last step.
-    #[must_use]
-    pub fn read(&self, conn: ConnId, request: &Request) -> ReadNow {
-        self.read_at(self.replica.now, conn, request)
-    }
-
     /// Answers a read of a znode's data, the most frequent request, as `read_at` does but without a
     /// copy. The path must not be empty.
     #[must_use]
@@ -408,12 +402,6 @@ impl Node {
         read: &'a Read,
     ) -> Option<Listing<'a>> {
         self.clients.listing_now(now, conn, read, &self.replica)
-    }
-
-    /// [`Node::data_at`] at the time of the last step.
-    #[must_use]
-    pub fn data(&self, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
-        self.data_at(self.replica.now, conn, path)
     }
 
     /// The reply that a [`NodeOutput::DeferredReply`] announces. The driver takes it before

@@ -1,15 +1,15 @@
-//! Methods and variants that were only renamed.
+//! Methods and variants that were renamed, or whose successors only take another argument.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::base::id::{ConnId, NodeId};
 use crate::members::BadChange;
-use crate::node::{Node, View};
+use crate::node::{DataNow, Node, ReadNow, View};
 use crate::raft::message::Payload;
 use crate::raft::note::{RoleReason, TransferStage};
 use crate::raft::{Raft, Refusal};
-use crate::request::{Reconfig, WatchMode};
+use crate::request::{Reconfig, Request, WatchMode};
 use crate::service::command::ExpiredZnode;
 use crate::service::machine::{Cursor, Machine, Members};
 use crate::service::tree::Tree;
@@ -27,6 +27,20 @@ impl Node {
     #[deprecated(note = "renamed to `fingerprint`")]
     pub fn shape(&self) -> u64 {
         self.fingerprint()
+    }
+
+    /// [`Node::read_at`] at the time of the last step.
+    #[deprecated(note = "use `read_at`: the lease may have ended since the last step")]
+    #[must_use]
+    pub fn read(&self, conn: ConnId, request: &Request) -> ReadNow {
+        self.read_at(self.view().now(), conn, request)
+    }
+
+    /// [`Node::data_at`] at the time of the last step.
+    #[deprecated(note = "use `data_at`: the lease may have ended since the last step")]
+    #[must_use]
+    pub fn data(&self, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
+        self.data_at(self.view().now(), conn, path)
     }
 }
 

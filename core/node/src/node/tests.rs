@@ -286,7 +286,10 @@ fn data_without_a_copy_is_what_a_read_returns() {
     alone.ask(conn, write("create /hidden")).unwrap();
     alone.ask(conn, Request::Write(hidden)).unwrap();
     let results = ["/a", "/none", "/hidden"].map(|path| {
-        let short = alone.node().data(conn, path).expect("nothing waits");
+        let short = alone
+            .node()
+            .data_at(alone.node().view().now(), conn, path)
+            .expect("nothing waits");
         let short = Reply {
             zxid: short.zxid,
             result: short.result.map(|(data, stat)| Response::Data {
@@ -294,14 +297,23 @@ fn data_without_a_copy_is_what_a_read_returns() {
                 stat,
             }),
         };
-        let long = alone.node().read(conn, &read(ReadKind::Data, path, false));
+        let long = alone.node().read_at(
+            alone.node().view().now(),
+            conn,
+            &read(ReadKind::Data, path, false),
+        );
         assert_eq!(long, ReadNow::Now(short.clone()));
         short.result.map(|_| ())
     });
     assert_eq!(results, [Ok(()), Err(Error::NoNode), Err(Error::NoAuth)]);
     // A connection without a session reads nothing.
     let stranger = alone.dial();
-    assert!(alone.node().data(stranger, "/a").is_none());
+    assert!(
+        alone
+            .node()
+            .data_at(alone.node().view().now(), stranger, "/a")
+            .is_none()
+    );
 }
 
 #[test]

@@ -140,7 +140,12 @@ fn of_reads() {
 #[test]
 fn of_reads_between_steps() {
     check_with([ANY, "r"], |alone, client, _| {
-        alone.node().data(client, "/p/z").unwrap().result.is_ok()
+        alone
+            .node()
+            .data_at(alone.node().view().now(), client, "/p/z")
+            .unwrap()
+            .result
+            .is_ok()
     });
     check_with([ANY, "r"], |alone, client, _| {
         let read = Read::new(ReadKind::Children, "/p/z");
@@ -148,7 +153,7 @@ fn of_reads_between_steps() {
     });
     check_with([ANY, "r"], |alone, client, _| {
         let exists = read(ReadKind::Exists, "/p/z", false);
-        matches!(alone.node().read(client, &exists), ReadNow::Now(reply) if reply.result.is_ok())
+        matches!(alone.node().read_at(alone.node().view().now(), client, &exists), ReadNow::Now(reply) if reply.result.is_ok())
     });
 }
 

@@ -20,7 +20,10 @@ fn a_read_between_steps_needs_a_lease() {
 
 #[test]
 fn no_read_between_steps_passes_a_limit_a_login_or_a_halt() {
-    let is_served = |net: &Lossy| net.node(FOLLOWER).data(CONN, "/").is_some();
+    let is_served = |net: &Lossy| {
+        let node = net.node(FOLLOWER);
+        node.data_at(node.view().now(), CONN, "/").is_some()
+    };
     assert!(!is_served(&Lossy::new(|config| config
         .requests_per_second =
         9)));
