@@ -8,6 +8,7 @@ use super::admin::too_large;
 use super::io::{Admin, NodeInput, NodeOutput};
 use super::leader::expiry;
 use super::outage::Outage;
+use super::snapshots::Trigger;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::time::Span;
 use crate::config::{END_SESSION_LEVEL, FEATURE_LEVEL, Flaw, SHORT_REQUEST_BYTES};
@@ -191,7 +192,7 @@ impl Node {
         let replica = &mut self.replica;
         let result = match request {
             Admin::TakeSnapshot => {
-                self.snapshots.take(true, replica);
+                self.snapshots.take(Some(Trigger::Requested), replica);
                 Ok(())
             }
             Admin::Campaign => {

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use litemap::LiteMap;
 
 use self::hold::Hold;
-use self::policy::Trigger;
+pub(super) use self::policy::Trigger;
 use self::policy::early::Quiet;
 pub(super) use self::policy::is_large;
 use self::sending::{Sending, WINDOW};
@@ -228,7 +228,7 @@ impl Snapshots {
 
     /// Does the next piece of work: begins a snapshot if the log has grown enough, saves a part, asks for a part.
     pub(super) fn step(&mut self, replica: &mut Replica) {
-        self.take(false, replica);
+        self.take(None, replica);
         for _ in 0..policy::pace(replica).per_step {
             self.save_next_part(replica);
         }
@@ -270,11 +270,11 @@ impl Snapshots {
         }
     }
 
-    /// Freezes the state if the policy wants a snapshot, or if one is `asked` for.
-    pub(super) fn take(&mut self, asked: bool, replica: &mut Replica) {
+    /// Freezes the state if the policy wants a snapshot, or if one is `proposed`.
+    pub(super) fn take(&mut self, proposed: Option<Trigger>, replica: &mut Replica) {
         let raft = &replica.raft;
         let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
-        let Some(trigger) = self.trigger(asked, covered, replica) else {
+        let Some(trigger) = self.trigger(proposed, covered, replica) else {
             return;
         };
         // The founding members are in no entry. A joining member would save, and later send, a snapshot without members.
@@ -285,7 +285,7 @@ impl Snapshots {
         if trigger == Trigger::Repair {
             self.repair_through = None;
         }
-        let frozen = if trigger == Trigger::Growth {
+        let frozen = if trigger.is_routine() {
             self.freeze_within_budget(covered, replica)
         } else {
             Frozen::of(replica)

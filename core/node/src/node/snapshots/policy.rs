@@ -22,12 +22,33 @@ const BESIDE_ZNODES: u64 = 32 << 20;
 
 /// Why a snapshot is taken.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Trigger {
+pub(in crate::node) enum Trigger {
     /// A file is damaged, or the state is in doubt.
     Repair,
-    /// An operator wants one, or it is worthwhile [before it is due](early).
-    Asked,
-    Growth,
+    /// An operator has asked for one.
+    Requested,
+    /// It comes [before it is due](early), to free space on a disk that is nearly full.
+    FullDisk,
+    /// It comes [before it is due](early), to free memory on a quiet server.
+    Quiet,
+    /// The log needs too much of the memory budget.
+    LogMemory,
+    /// The log that is kept for an absent member has grown too long.
+    AbsentMember,
+    /// Deletes make little log, but a restart would load everything that they removed.
+    Deletes,
+    LogBytes,
+    LogEntries,
+}
+
+impl Trigger {
+    /// Whether the snapshot follows from the normal growth of the log, or shrinking of the tree.
+    pub(super) const fn is_routine(self) -> bool {
+        !matches!(
+            self,
+            Self::Repair | Self::Requested | Self::FullDisk | Self::Quiet
+        )
+    }
 }
 
 /// How many parts of a snapshot go to the disk.
@@ -78,21 +99,23 @@ impl Snapshots {
     /// Why a snapshot should begin now, if the last one ends at `covered`.
     pub(super) fn trigger(
         &self,
-        asked: bool,
+        proposed: Option<Trigger>,
         covered: Index,
         replica: &Replica,
     ) -> Option<Trigger> {
         if self.taking.is_some() || self.receiving.is_some() || replica.now < self.retry_at {
             return None;
         }
-        let has_news = replica.applied.index > covered;
-        let may_begin = asked && has_news || !replica.raft.is_cutting();
-        if may_begin && self.can_repair(replica) {
+        let has_new_entries = replica.applied.index > covered;
+        let proposed = proposed.filter(|_| has_new_entries);
+        if proposed.is_none() && replica.raft.is_cutting() {
+            None
+        } else if self.can_repair(replica) {
             Some(Trigger::Repair)
-        } else if asked && has_news {
-            Some(Trigger::Asked)
+        } else if has_new_entries {
+            proposed.or_else(|| self.routine_trigger(covered, replica))
         } else {
-            (may_begin && has_news && self.is_due(covered, replica)).then_some(Trigger::Growth)
+            None
         }
     }
 
@@ -112,7 +135,7 @@ impl Snapshots {
     }
 
     /// Whether the log has grown, or the tree has shrunk, enough since the snapshot at `covered`.
-    fn is_due(&self, covered: Index, replica: &Replica) -> bool {
+    fn routine_trigger(&self, covered: Index, replica: &Replica) -> Option<Trigger> {
         let (raft, config) = (&replica.raft, &replica.config);
         // Entries that a peer still needs would outlast the snapshot, so they do not count.
         let end = self.needed_after(replica).unwrap_or(raft.last().index);
@@ -120,7 +143,7 @@ impl Snapshots {
         if memory > self.budget / 2 {
             let staying = memory_after(end.min(replica.applied.index), replica);
             if memory.saturating_sub(staying) > self.budget / 4 {
-                return true;
+                return Some(Trigger::LogMemory);
             }
         }
         let least = config
@@ -136,11 +159,12 @@ impl Snapshots {
             let in_use = self.catching_up_after(replica).unwrap_or(applied);
             let unused = raft.log_bytes() - raft.log_bytes_after(in_use.min(applied));
             if unused > absence_bytes(replica).max(least.saturating_mul(2)) {
-                return true;
+                return Some(Trigger::AbsentMember);
             }
             // Each member has its own period, so that a majority is rarely busy with snapshots.
             let members = raft.configuration().members();
-            let rank = members.iter().filter(|it| it.id < config.id).count() as u64;
+            let lower = members.iter().filter(|member| member.id < config.id);
+            let rank = lower.count() as u64;
             let scale = 2 * members.len().max(1) as u64;
             let stagger = |grown: u64| grown * scale / (scale + rank);
             entries = stagger(end.0.saturating_sub(covered.0));
@@ -150,12 +174,11 @@ impl Snapshots {
             );
             deleted = stagger(deleted);
         }
-        // Deletes make little log, but a restart would load everything that they removed.
         if config.lean && deleted > least.max(tree) {
-            return true;
+            return Some(Trigger::Deletes);
         }
         if is_large(replica) && bytes * AMPLIFICATION < replica.machine.tree.record_bytes() {
-            return false;
+            return None;
         }
         // Lessons and recorded runs rely on the paper's rule, which looks at the last snapshot.
         let proportion = if config.lean {
@@ -163,8 +186,11 @@ impl Snapshots {
         } else {
             self.bytes
         };
-        bytes > least.max(proportion)
-            || entries > config.compact_entries.max(2 * config.keep_entries)
+        if bytes > least.max(proportion) {
+            return Some(Trigger::LogBytes);
+        }
+        let most_entries = config.compact_entries.max(2 * config.keep_entries);
+        (entries > most_entries).then_some(Trigger::LogEntries)
     }
 
     /// Under overwrites, each frozen copy can come to need as much memory as the tree.

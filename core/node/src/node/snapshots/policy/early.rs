@@ -1,7 +1,7 @@
 //! Snapshots before they are due: on a quiet server, to free memory and shorten a restart, and on a
 //! disk that is nearly full. Both are considered when the driver reports its disk space.
 
-use super::AMPLIFICATION;
+use super::{AMPLIFICATION, Trigger};
 use crate::base::id::{Index, LogId};
 use crate::base::time::{Span, Time};
 use crate::node::DiskSpace;
@@ -48,7 +48,7 @@ impl Snapshots {
             && raft.log_bytes() + shrunk > LEAST_ON_FULL_DISK
             && self.fits_on_disk(replica);
 
-        let covered = raft.snapshot().map_or(Index(0), |it| it.last.index);
+        let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
         let obsolete = raft.log_bytes_after(covered) + shrunk;
         let (file, compact) = (space.snapshot_file, replica.config.compact_bytes);
         let frees_memory = self.quiet.measure(file, replica)
@@ -56,8 +56,10 @@ impl Snapshots {
             // All members become quiet together, so they take turns at large snapshots.
             && (file <= compact || has_turn(replica));
 
-        if relieves_disk || frees_memory {
-            self.take(true, replica);
+        if relieves_disk {
+            self.take(Some(Trigger::FullDisk), replica);
+        } else if frees_memory {
+            self.take(Some(Trigger::Quiet), replica);
         }
     }
 
@@ -78,7 +80,7 @@ impl Quiet {
         }
         self.measured = Some(present);
         let logged = replica.raft.log_bytes_after(applied);
-        let snapshot = replica.raft.snapshot().map(|it| it.last);
+        let snapshot = replica.raft.snapshot().map(|meta| meta.last);
         self.credit.update(logged, file, snapshot != self.charged);
         self.charged = snapshot;
         self.is_quiet = logged < QUIET_BYTES;
@@ -92,7 +94,9 @@ const fn turn(time: Time) -> u64 {
 
 fn has_turn(replica: &Replica) -> bool {
     let members = replica.raft.configuration().members();
-    let rank = members.iter().position(|it| it.id == replica.config.id);
+    let rank = members
+        .iter()
+        .position(|member| member.id == replica.config.id);
     rank.is_none_or(|rank| turn(replica.now) % members.len() as u64 == rank as u64)
 }
 
