@@ -1,5 +1,5 @@
-//! Raft: one member's part in electing a leader, replicating its log and agreeing on what is committed. It
-//! knows nothing of znodes, sessions or clients.
+//! Raft: one member's part in electing a leader, replicating its log and agreeing on what is
+//! committed. It knows nothing of znodes, sessions or clients.
 //!
 //! [`Raft`] is a state machine without a clock, network or disk. Comments cite Ongaro and
 //! Ousterhout's extended paper, and Ongaro's dissertation. The paper's Figure 2 maps to the code
@@ -26,8 +26,8 @@
 //! Membership changes (paper, section 6) are in `membership.rs`, snapshots (paper, section 7) in
 //! `replication/snapshot.rs`, and linearizable reads (paper, section 8) in `read.rs`.
 //!
-//! A condition of the form `config.has(..)` plants a bug, to prove that the simulator catches it.
-//! It is constant `false` in the server, so read past it.
+//! `has_planted_bug` guards a deliberate bug, which proves that the simulator catches it. It is
+//! constant `false` in the server, so read past it.
 // See docs/design-rules.md#planted-bugs.
 
 pub mod halt;
@@ -164,8 +164,8 @@ pub enum Refusal {
 pub(crate) use log::SharedEntries;
 pub use membership::Unready;
 
-/// One member's part in Raft. A step consists of any number of calls such as `receive`, `written` and
-/// `propose`, then `tick`, then `flush`.
+/// One member's part in Raft. A step consists of any number of calls such as `receive`, `written`
+/// and `propose`, then `tick`, then `flush`.
 #[derive(Clone)]
 pub struct Raft {
     config: Arc<RaftConfig>,
@@ -244,8 +244,8 @@ struct Ballot {
     repeats: Option<Repeats>,
 }
 
-/// The election timer. Its timeout is drawn when an election begins or a leader steps down, and starts again
-/// whenever the leader is heard.
+/// The election timer. Its timeout is drawn when an election begins or a leader steps down, and
+/// starts again whenever the leader is heard.
 #[derive(Clone, Copy)]
 struct Timer {
     armed: Time,
@@ -270,9 +270,10 @@ impl Raft {
             let what = format!("entry {} in term {}", log.last(), vote.term);
             return Err(damaged(what));
         }
-        // A vote holds for its whole term, across restarts (paper, section 5.2).
-        vote.voted_for
-            .take_if(|_| config.has_planted_bug(Flaw::ForgetVote));
+        if config.has_planted_bug(Flaw::ForgetVote) {
+            // This breaks the rule that a vote holds across restarts (paper, section 5.2).
+            vote.voted_for = None;
+        }
         let covered = snapshot.as_ref().map_or(Index(0), |meta| meta.last.index);
         // The hint may be newer than the end of the log, if an unsynced tail was lost.
         let commit = commit_hint.clamp(covered, log.last().index);
@@ -348,9 +349,8 @@ impl Raft {
         self.now = self.now.max(now);
         let term = message.term();
         let timer = self.timer;
-        // Requests from an old term are answered, so that their senders learn the current one
-        // (paper, section 5.1).
         if self.config.has_planted_bug(Flaw::OldTermIgnored) && term < self.vote.term {
+            // This breaks the rule that a stale sender learns the term (paper, section 5.1).
             return;
         }
         match message {
@@ -672,8 +672,9 @@ impl Raft {
             let keep_acks = self
                 .config
                 .has_planted_bug(Flaw::WithheldAckSurvivesTruncation);
-            self.disk
-                .retain_withheld(|it| keep_acks && matches!(it, Message::Appended { .. }));
+            self.disk.retain_withheld(|message| {
+                keep_acks && matches!(message, Message::Appended { .. })
+            });
             self.back_off.terms = self.back_off.terms.saturating_add(1);
         }
         self.vote = vote;

@@ -157,9 +157,9 @@ impl Raft {
         transfer: bool,
         out: &mut Vec<Effect>,
     ) {
-        // A learner answers too: the entry that promotes it may be committed before it arrives
-        // here, and then this vote may be needed (dissertation, section 4.1).
         if self.config.has_planted_bug(Flaw::LearnersDoNotVote) && !self.is_voter() {
+            // This breaks the rule that a learner answers too: its promotion may be committed
+            // before it arrives here, and then this vote may be needed (dissertation, section 4.1).
             return;
         }
         if term >= self.vote.term
@@ -372,8 +372,8 @@ impl Raft {
             let voted_for = None;
             self.set_vote(Vote { term, voted_for });
         }
-        // Within a term the vote stands, or two candidates could each collect a majority.
         if self.config.has_planted_bug(Flaw::VoteForgottenOnStepDown) && was == Role::Candidate {
+            // This breaks the rule of one vote per term, so two candidates can get a majority.
             self.vote.voted_for = None;
         }
         if was == Role::Leader {

@@ -312,13 +312,13 @@ impl Raft {
         if is_behind || possible.any(is_it) || was_removed {
             return Ok(());
         }
-        // Another data directory under a member's ID has forgotten that member's votes and entries
-        // (dissertation, section 3.8).
         if self.config.has_planted_bug(Flaw::ReplicaReused)
             && own.configuration.member(id).is_some()
         {
             return Ok(());
         }
+        // Another data directory under a member's ID has forgotten that member's votes and entries
+        // (dissertation, section 3.8).
         Err(match own.configuration.member(id) {
             Some(member) if member.replica == ReplicaId::NOT_STARTED => {
                 format!(

@@ -140,11 +140,10 @@ impl Raft {
     pub(in crate::raft) fn installed(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
         let index = meta.last.index;
         self.installing = None;
-        // The log ends before the snapshot or conflicts with it, so all of it goes (Figure 13, step
-        // 7).
         if self.config.has_planted_bug(Flaw::KeepTailOnConflict) && index <= self.log.last().index {
             self.log.cut(index.next());
         } else {
+            // The log ends before the snapshot or conflicts with it (Figure 13, step 7).
             self.log.replace(&meta);
         }
         self.disk.replaced(index);
