@@ -100,7 +100,8 @@ pub struct Driver<S, N> {
 }
 
 impl<S: Storage, N: Transport> Driver<S, N> {
-    /// A driver for `node`, and the handle for connections, links and operators. `connections` limits the clients.
+    /// A driver for `node`, and the handle for connections, links and operators. `connections`
+    /// limits the clients.
     pub fn new(
         node: Node,
         clock: Clock,
@@ -136,29 +137,29 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         (driver, handle)
     }
 
-    /// Drives the node for as long as it is polled. It must be a task of its own: the future that a runtime blocks on
-    /// is woken through the kernel, even by its own thread.
+    /// Drives the node for as long as it is polled. It must be a task of its own: the future that a
+    /// runtime blocks on is woken through the kernel, even by its own thread.
     ///
     /// # Errors
-    /// A sentence for the operator, if the node or the disk says that this process must not go on.
+    /// A message for the operator, if the node or the disk reports that this process must stop.
     pub async fn run(mut self) -> Result<Infallible, String> {
-        let mut alarm = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
+        let mut timer = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
         let disk = Arc::clone(&self.handle.shared.disk);
         let mut polled = Instant::now();
         let mut last_step = self.clock.now();
         loop {
             let (step_due, wait) = self.next_step(last_step);
             if wait != Duration::ZERO {
-                // An alarm that rings too early does no harm, and most are put off before they ring. So it is set anew
-                // only when it would ring too late.
+                // An early timer does no harm, and most are postponed before they fire. So it is
+                // reset only if it would fire too late.
                 let due = tokio::time::Instant::now() + wait;
-                if due < alarm.deadline() || alarm.is_elapsed() {
-                    alarm.as_mut().reset(due);
+                if due < timer.deadline() || timer.is_elapsed() {
+                    timer.as_mut().reset(due);
                 }
                 tokio::select! {
                     biased;
                     () = disk.wakeup.notified() => {}
-                    () = &mut alarm => {}
+                    () = &mut timer => {}
                 }
             } else if polled.elapsed() >= POLL_EVERY {
                 // On its own, a busy runtime polls only after dozens of steps, and heartbeats
@@ -171,25 +172,10 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                 return Err(message);
             }
             self.gather();
-            if let Some(ahead) = self.clock.follow() {
-                tracing::warn!(
-                    "the system clock was set {} s {}: this server adjusts gradually; restart it to adopt the new time immediately",
-                    ahead.unsigned_abs() / 1_000_000,
-                    if 0 < ahead { "forward" } else { "back" },
-                );
-            }
-            self.handle.shared.clock.set(self.clock);
-            let now = self.clock.now();
+            let now = self.read_clock();
             self.time_step(step_due, now);
             last_step = now;
-            self.handle.shared.flight.receive(now, &self.inputs);
-            self.handle.shared.node.borrow_mut().handle(
-                now,
-                self.inputs.drain(..),
-                &mut self.outputs,
-            );
-            self.handle
-                .with_view(|node| self.handle.flight().look(node));
+            self.step(now);
             self.carry_out()?;
             self.handle.resume_writes(now);
             self.handle.resume_backlogs();
@@ -200,6 +186,28 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                 .with_view(|view| self.disconnections.follow(disconnected(view)));
             self.configure_network();
         }
+    }
+
+    /// The time of this step. It follows changes of the system clock gradually.
+    fn read_clock(&mut self) -> Time {
+        if let Some(ahead) = self.clock.follow() {
+            tracing::warn!(
+                "the system clock was set {} s {}: this server adjusts gradually; restart it to adopt the new time immediately",
+                ahead.unsigned_abs() / 1_000_000,
+                if ahead > 0 { "forward" } else { "back" },
+            );
+        }
+        self.handle.shared.clock.set(self.clock);
+        self.clock.now()
+    }
+
+    /// Passes the gathered inputs to the node, and records both for the flight recorder.
+    fn step(&mut self, now: Time) {
+        let shared = &self.handle.shared;
+        shared.flight.receive(now, &self.inputs);
+        let mut node = shared.node.borrow_mut();
+        node.handle(now, self.inputs.drain(..), &mut self.outputs);
+        shared.flight.look(node.view());
     }
 
     /// When the step after that at `last` is due, and how long it can wait.
@@ -407,8 +415,8 @@ impl<S: Storage, N: Transport> Driver<S, N> {
     }
 }
 
-/// Lets every task that is ready add its inputs first, so that they share one step. Unlike the runtime's own way to
-/// yield, this makes no system call.
+/// Lets every task that is ready add its inputs first, so that they share one step. Unlike the
+/// runtime's own way to yield, this makes no system call.
 async fn let_ready_tasks_run() {
     let mut yielded = false;
     poll_fn(|cx| {
