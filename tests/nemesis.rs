@@ -79,7 +79,7 @@ struct Sums {
 }
 
 #[test]
-#[ignore = "needs kazoo: cargo xtask test --full"]
+#[ignore = "needs kazoo: cargo xtask test full"]
 fn what_clients_are_told_is_true() {
     let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
     // The second cluster gets the faults that the first had no time for.
@@ -92,7 +92,7 @@ fn what_clients_are_told_is_true() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_sync_that_does_nothing_is_caught() {
     let machines = Arc::new(Machines::start(3, ""));
     if !machines.can_fail(Part::Disk) {

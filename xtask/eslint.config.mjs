@@ -1,4 +1,4 @@
-// ESLint's recommended rules. `cargo xtask test --rest` applies them to new files.
+// ESLint's recommended rules. `cargo xtask test rest` applies them to new files.
 import js from "@eslint/js";
 import globals from "globals";
 

@@ -1,4 +1,4 @@
-"""Changes to a running cluster, under a real control plane: `cargo xtask test --kubernetes`."""
+"""Changes to a running cluster, under a real control plane: `cargo xtask test kubernetes`."""
 
 import re
 import time

@@ -43,7 +43,7 @@ fn wait_for_old_state(cluster: &Cluster, number: usize, state: &str) {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn empty_waiting_and_removed_servers_go_on() {
     let mut cluster = Cluster::prepare(3, &[]);
     cluster.run(2);
@@ -73,7 +73,7 @@ fn empty_waiting_and_removed_servers_go_on() {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_and_mirrors_at_the_old_level_go_on() {
     for (fixture, state, mode) in [
         (RESTORED, "member", "rw"),
@@ -95,7 +95,7 @@ fn members_and_mirrors_at_the_old_level_go_on() {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn a_provisional_cluster_stays_so_until_the_release_establishes_it() {
     let (_ports, mut cluster) = PROVISIONAL.prepare();
     cluster.run_all();
@@ -122,7 +122,7 @@ fn a_provisional_cluster_stays_so_until_the_release_establishes_it() {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn the_new_states_and_the_new_level_are_refused() {
     let mut cluster = yielded();
     assert_refused(&mut cluster, 0);
@@ -162,7 +162,7 @@ fn with_faulty_disk<'a>(command: &'a mut Command, switch: &Path) -> &'a mut Comm
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn listening_and_joining_servers_go_on() {
     let mut cluster = Cluster::prepare(1, &[]);
     cluster.run_with(0, |it| it.arg("--discovery-ms=600000"));
@@ -182,7 +182,7 @@ fn listening_and_joining_servers_go_on() {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn a_comparing_server_goes_on_with_the_swap() {
     let mut cluster = Cluster::prepare(2, &[]);
     let folder = cluster.folder().to_owned();
@@ -204,7 +204,7 @@ fn a_comparing_server_goes_on_with_the_swap() {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn a_switching_mirror_is_refused_even_at_the_old_level() {
     let (mut cluster, leader, port) = (Cluster::prepare(1, &[]), Leader::start(), Port::of(1));
     let [cfg, switch] = ["zoo.cfg", "disk"].map(|name| cluster.folder().join(name));

@@ -9,7 +9,7 @@ use crate::server::gathered::{all_run, ask, list};
 
 /// Members of 0.1.0 answer no questions, but have a status.
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_of_0_1_0_are_shown() {
     let mut cluster = Cluster::launch_as(&release("0.1.0"), 3, &[]);
     cluster.wait_all();
@@ -41,7 +41,7 @@ fn members_of_0_1_0_are_shown() {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn one_upgraded_member_repairs_an_import_of_0_1_2() {
     let released = release("0.1.2");
     let mut cluster = Cluster::prepare(3, &[TOKEN, "--enforce-auth=digest"]);

@@ -78,7 +78,7 @@ fn add_program(name: &str, workspace: &Path) {
 /// The programs name everything that was public, so compiling them is most of the test. They are members of one workspace to
 /// share one build of the packages.
 #[test]
-#[ignore = "compiles the packaged crates for minutes: cargo xtask test --full"]
+#[ignore = "compiles the packaged crates for minutes: cargo xtask test full"]
 fn programs_compile_and_run() {
     let checkout = Workspace::read();
     let packages = ["otterkeeper", "otterkeeper-core"].map(|it| checkout.with_dependencies(it));

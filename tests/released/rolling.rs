@@ -180,7 +180,7 @@ fn leave_behind(cluster: &mut Cluster, released: &Path, old_level: u64, load: &L
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn a_new_cluster_starts_at_the_level_that_all_members_support() {
     for (third, expected) in [
         (release("0.1.1"), 1),
@@ -237,25 +237,25 @@ fn serve_together_with(version: &str, old_level: u64) {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_serve_together_with_0_1_0() {
     serve_together_with("0.1.0", 1);
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_serve_together_with_0_1_1() {
     serve_together_with("0.1.1", 1);
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_serve_together_with_0_1_2() {
     serve_together_with("0.1.2", 3);
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_serve_together_with_0_1_3() {
     serve_together_with("0.1.3", 4);
 }
@@ -288,13 +288,13 @@ fn found_together_with(version: &str, newest_level: u64) {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_found_a_cluster_with_0_1_3_and_replace_each_other() {
     found_together_with("0.1.3", 4);
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_found_a_cluster_with_0_1_4_and_replace_each_other() {
     found_together_with("0.1.4", 5);
 }
@@ -320,7 +320,7 @@ fn serve_together_across_levels(version: &str) {
 }
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn members_serve_together_with_0_1_4() {
     serve_together_across_levels("0.1.4");
 }
@@ -333,19 +333,19 @@ mod last_release {
     const VERSION: &str = "0.1.5";
 
     #[test]
-    #[ignore = "needs the server of the last release: cargo xtask test --full"]
+    #[ignore = "needs the server of the last release: cargo xtask test full"]
     fn members_serve_together_before_and_after_the_level_is_raised() {
         serve_together_across_levels(VERSION);
     }
 
     #[test]
-    #[ignore = "needs the server of the last release: cargo xtask test --full"]
+    #[ignore = "needs the server of the last release: cargo xtask test full"]
     fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
         found_together_with(VERSION, 5);
     }
 
     #[test]
-    #[ignore = "needs the server of the last release: cargo xtask test --full"]
+    #[ignore = "needs the server of the last release: cargo xtask test full"]
     fn its_members_ignore_priorities_and_are_diagnosed() {
         let mut cluster = Cluster::prepare(3, &[]);
         cluster.set_binary(&release(VERSION));

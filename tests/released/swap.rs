@@ -10,7 +10,7 @@ use otterkeeper_tests::process::{
 use super::rolling::release;
 
 #[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
 fn a_member_of_0_1_2_keeps_its_reading_of_the_files() {
     let (folder, http) = (temp_folder(), free_address());
     let write = |name: &str, text: &[u8]| {

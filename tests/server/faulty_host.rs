@@ -23,7 +23,7 @@ fn set_disk(cluster: &Cluster, number: usize, state: &str) {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_member_is_not_ready_while_its_disk_is_full() {
     let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
     let mut cluster = Cluster::prepare(3, &[]);
@@ -49,7 +49,7 @@ fn a_member_is_not_ready_while_its_disk_is_full() {
 }
 
 #[test]
-#[ignore = "needs libfaketime: cargo xtask test --full"]
+#[ignore = "needs libfaketime: cargo xtask test full"]
 fn a_member_with_a_wrong_clock_is_not_made_leader() {
     let library = std::env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
     let mut cluster = Cluster::prepare(3, &[]);
@@ -81,7 +81,7 @@ fn a_member_with_a_wrong_clock_is_not_made_leader() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn doctor_names_a_slow_disk() {
     let mut cluster = Cluster::prepare(3, &[]);
     use_faulty_disks(&mut cluster);

@@ -138,7 +138,7 @@ fn run(server: &str, args: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test full"]
 fn every_panel_shows_something_and_nothing_fires() {
     let cluster = Cluster::start(3);
     let prometheus = Prometheus::start(&cluster);
@@ -185,7 +185,7 @@ fn every_panel_shows_something_and_nothing_fires() {
 }
 
 #[test]
-#[ignore = "needs Prometheus and a disk with faults: cargo xtask test --full"]
+#[ignore = "needs Prometheus and a disk with faults: cargo xtask test full"]
 fn a_cluster_that_loses_members_alerts() {
     let library = env::var("OTTERKEEPER_BAD_DISK").expect("the path of the disk with faults");
     let mut cluster = Cluster::prepare(3, &[]);
@@ -247,7 +247,7 @@ fn a_cluster_that_loses_members_alerts() {
 }
 
 #[test]
-#[ignore = "needs Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test full"]
 fn a_server_that_runs_short_alerts() {
     let flags = [
         "--connections=30",
@@ -288,7 +288,7 @@ fn a_server_that_runs_short_alerts() {
 }
 
 #[test]
-#[ignore = "needs Prometheus and libfaketime: cargo xtask test --full"]
+#[ignore = "needs Prometheus and libfaketime: cargo xtask test full"]
 fn a_wrong_clock_and_an_open_port_alert() {
     let library = env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
     let mut cluster = Cluster::prepare(1, &[]);
@@ -312,7 +312,7 @@ fn a_wrong_clock_and_an_open_port_alert() {
 }
 
 #[test]
-#[ignore = "needs Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test full"]
 fn expiring_certificates_and_missing_backups_alert() {
     let credentials = Credentials::make("alerts");
     credentials.certificate(&["renew", "1", "--days=29"]);
@@ -429,14 +429,14 @@ fn the_audit_log_has_each_change_and_its_author() {
 }
 
 #[test]
-#[ignore = "needs Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test full"]
 fn a_second_cluster_alerts() {
     let cluster = super::lifecycle::needlessly_restored();
     Prometheus::start(&cluster).wait_for("OtterkeeperSecondHistory");
 }
 
 #[test]
-#[ignore = "needs Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test full"]
 fn a_full_tree_damage_and_an_old_copy_alert() {
     use crate::storage::{memory, scrub};
 
@@ -449,7 +449,7 @@ fn a_full_tree_damage_and_an_old_copy_alert() {
 }
 
 #[test]
-#[ignore = "needs Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test full"]
 fn alerts_tell_clusters_apart_under_any_job_name() {
     let prometheus = env::var_os("OTTERKEEPER_PROMETHEUS").unwrap_or_else(|| "prometheus".into());
     let output = Command::new(Path::new(&prometheus).with_file_name("promtool"))

@@ -90,7 +90,7 @@ fn the_unit_starts_the_sample_configuration() {
 }
 
 #[test]
-#[ignore = "needs systemd-analyze: cargo xtask test --long"]
+#[ignore = "needs systemd-analyze: cargo xtask test long"]
 fn systemd_accepts_the_unit() {
     let scratch = temp_folder();
     let file = scratch.path().join("otterkeeper.service");
@@ -114,7 +114,7 @@ fn systemd_accepts_the_unit() {
 }
 
 #[test]
-#[ignore = "needs the packages and lintian: cargo xtask test --long"]
+#[ignore = "needs the packages and lintian: cargo xtask test long"]
 fn the_debian_package_follows_the_policy() {
     let mut lintian = Command::new("lintian");
     lintian.arg("--fail-on=error,warning").arg(package(".deb"));
@@ -139,7 +139,7 @@ fn package(end: &str) -> PathBuf {
 }
 
 #[test]
-#[ignore = "needs the packages: cargo xtask test --long"]
+#[ignore = "needs the packages: cargo xtask test long"]
 fn the_packages_hold_what_a_system_needs() {
     let listed = |end: &str, program: &str, args: &[&str]| {
         let output = Command::new(program)
@@ -175,7 +175,7 @@ fn the_packages_hold_what_a_system_needs() {
 }
 
 #[test]
-#[ignore = "needs the packages: cargo xtask test --long"]
+#[ignore = "needs the packages: cargo xtask test long"]
 fn the_notices_cover_the_server_and_its_page() {
     let root = package("root");
     let notices =

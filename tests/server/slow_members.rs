@@ -43,7 +43,7 @@ fn wait_for_pending(cluster: &Cluster, number: usize, id: &Value) {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_change_outlives_its_leader_and_does_not_block_replacing_it() {
     let mut cluster = with_faulty_disks();
     let new = join_stuck(&mut cluster);
@@ -81,7 +81,7 @@ fn a_change_outlives_its_leader_and_does_not_block_replacing_it() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_cancelled_change_ends_its_command() {
     let mut cluster = with_faulty_disks();
     let new = join_stuck(&mut cluster);
@@ -98,7 +98,7 @@ fn a_cancelled_change_ends_its_command() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_slow_transfer_reports_its_real_outcome() {
     let cluster = with_faulty_disks();
     let target = (cluster.wait_for_leader() + 1) % 3;
@@ -118,7 +118,7 @@ fn a_slow_transfer_reports_its_real_outcome() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_live_voter_is_not_removed_during_a_promotion_unless_that_is_forced() {
     let mut cluster = with_faulty_disks();
     let new = join_stuck(&mut cluster);

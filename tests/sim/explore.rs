@@ -142,7 +142,7 @@ fn every_schedule_within_the_bounds_is_safe_and_recovers() {
 }
 
 #[test]
-#[ignore = "takes minutes: cargo xtask test --long"]
+#[ignore = "takes minutes: cargo xtask test long"]
 fn every_schedule_within_deeper_bounds_is_too() {
     explore_all(DEEP_BOUNDS);
 }

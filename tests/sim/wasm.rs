@@ -1,4 +1,4 @@
-//! The core as wasm: runs and traces give the same digests there as natively. `cargo xtask test --full` builds the
+//! The core as wasm: runs and traces give the same digests there as natively. `cargo xtask test full` builds the
 //! wasm and passes its path; node.js runs it.
 
 use std::process::Command;
@@ -19,7 +19,7 @@ const TRACES: u64 = 50;
 const TRACE_EVENTS: u64 = 2_000;
 
 #[test]
-#[ignore = "needs the core as wasm: cargo xtask test --full"]
+#[ignore = "needs the core as wasm: cargo xtask test full"]
 fn wasm_and_native_agree() {
     let wasm = env::var("OTTERKEEPER_DIGEST_WASM").expect("OTTERKEEPER_DIGEST_WASM is a wasm file");
     let folder = temp_folder();

@@ -109,7 +109,7 @@ impl Container {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn a_swap_survives_a_reboot_and_the_purge() {
     let Some(mut machine) = Container::new() else {
         return;
@@ -181,7 +181,7 @@ fn a_swap_survives_a_reboot_and_the_purge() {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn the_way_back_survives_a_reboot_and_allows_another_swap() {
     let Some(mut machine) = Container::new() else {
         return;
@@ -220,7 +220,7 @@ fn the_way_back_survives_a_reboot_and_allows_another_swap() {
 
 /// The service has its own `/tmp`, and a reboot empties the real one.
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn debians_own_settings_are_swapped() {
     let Some(mut machine) = Container::new() else {
         return;
@@ -236,7 +236,7 @@ fn debians_own_settings_are_swapped() {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn a_member_of_an_earlier_swap_is_warned_and_moved() {
     let Some(machine) = Container::new() else {
         return;
@@ -284,7 +284,7 @@ fn a_member_of_an_earlier_swap_is_warned_and_moved() {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn half_a_swap_can_be_undone_and_exposes_no_file() {
     let Some(machine) = Container::new() else {
         return;

@@ -6,7 +6,7 @@ use std::process::Command;
 use otterkeeper_tests::process::{binary, python, skip};
 
 #[test]
-#[ignore = "needs bubblewrap and a KDC: cargo xtask test --swap"]
+#[ignore = "needs bubblewrap and a KDC: cargo xtask test swap"]
 fn every_deployment_is_the_same_or_refused_or_announced() {
     let sandbox = Command::new("bwrap")
         .args("--unshare-net --unshare-pid --ro-bind / / --proc /proc true".split(' '))

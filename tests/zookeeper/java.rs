@@ -1,4 +1,4 @@
-//! Tests that need Java and a real ZooKeeper. Only `cargo xtask test --against-zookeeper` runs them.
+//! Tests that need Java and a real ZooKeeper. Only `cargo xtask test against-zookeeper` runs them.
 
 pub(crate) mod against;
 mod check;

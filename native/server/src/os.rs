@@ -1,5 +1,5 @@
 //! The operating system. Where only Linux has a feature, other systems get a substitute. The server is built and tested on
-//! Linux; `cargo xtask test --full` checks that it compiles for macOS.
+//! Linux; `cargo xtask test targets` checks that it compiles for macOS.
 
 #[cfg(windows)]
 compile_error!(

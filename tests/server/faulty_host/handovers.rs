@@ -6,7 +6,7 @@ use super::{set_disk, use_faulty_disks};
 use crate::server::lifecycle::run;
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_page_that_asks_a_follower_learns_that_a_slow_transfer_has_succeeded() {
     let mut cluster = Cluster::prepare(3, &[]);
     use_faulty_disks(&mut cluster);

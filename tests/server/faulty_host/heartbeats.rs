@@ -30,7 +30,7 @@ fn assert_no_blocking_calls(cluster: &Cluster, processes: usize) {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn the_thread_of_the_node_makes_no_file_calls() {
     let flags = [
         "--scrub-interval=100ms",
@@ -83,7 +83,7 @@ fn the_thread_of_the_node_makes_no_file_calls() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn certificates_are_reloaded_on_another_thread() {
     let mut cluster = Cluster::prepare_secure(1, "");
     use_faulty_disks(&mut cluster);
@@ -96,7 +96,7 @@ fn certificates_are_reloaded_on_another_thread() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_joiner_answers_probes_but_no_peer_until_its_identity_is_durable() {
     let (cluster, new) = with_joiner();
     run(&cluster, 0, "set / data");
@@ -121,7 +121,7 @@ fn a_joiner_answers_probes_but_no_peer_until_its_identity_is_durable() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_joiner_that_cannot_store_its_identity_exits() {
     let (mut cluster, new) = with_joiner();
     let folder = cluster.data(new);
@@ -133,7 +133,7 @@ fn a_joiner_that_cannot_store_its_identity_exits() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn the_operator_waits_for_a_joiner_whose_disk_outlasts_a_handshake() {
     let (cluster, new) = with_joiner();
     set_disk(&cluster, new, "hung");

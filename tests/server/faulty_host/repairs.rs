@@ -36,7 +36,7 @@ fn spoil_end(cluster: &Cluster, path: &Path) -> File {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_failed_repair_keeps_the_alarm_and_the_process() {
     let mut cluster = member();
     let failures = |cluster: &Cluster| cluster.log(0).matches("failed during a repair").count();
@@ -62,7 +62,7 @@ fn a_failed_repair_keeps_the_alarm_and_the_process() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_failed_write_of_the_log_is_fatal_even_during_a_repair() {
     let mut cluster = member();
     set_disk(&cluster, "fails-in snapshots");
@@ -76,7 +76,7 @@ fn a_failed_write_of_the_log_is_fatal_even_during_a_repair() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_bad_block_in_unused_space_is_repaired_before_a_start_needs_it() {
     let mut cluster = member();
     let log = cluster.data(0).join("log");
@@ -91,7 +91,7 @@ fn a_bad_block_in_unused_space_is_repaired_before_a_start_needs_it() {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn a_bad_block_in_a_segment_stops_the_start_and_is_named() {
     let mut cluster = member();
     cluster.stop(0);

@@ -21,7 +21,7 @@ fn ask(wire: &mut Wire, op: i32, body: &Jute) -> Option<i32> {
 }
 
 #[test]
-#[ignore = "needs the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test full"]
 fn deep_pipelines_get_their_replies_but_a_client_that_does_not_read_expires() {
     const WRITES: usize = 1_500;
     let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");

@@ -17,19 +17,19 @@ fn run(extensions: &str, transport: &str) {
 }
 
 #[test]
-#[ignore = "needs chdb: cargo xtask test --rest"]
+#[ignore = "needs chdb: cargo xtask test rest"]
 fn clickhouse_uses_the_extensions() {
     run("on", "tapped");
 }
 
 #[test]
-#[ignore = "needs chdb: cargo xtask test --rest"]
+#[ignore = "needs chdb: cargo xtask test rest"]
 fn clickhouse_works_over_tls() {
     run("on", "tls");
 }
 
 #[test]
-#[ignore = "needs chdb: cargo xtask test --rest"]
+#[ignore = "needs chdb: cargo xtask test rest"]
 fn without_them_clickhouse_cannot_load_a_refreshable_view() {
     run("off", "tapped");
 }

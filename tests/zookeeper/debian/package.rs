@@ -30,7 +30,7 @@ impl Container {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn the_sample_founds_a_cluster_only_without_zookeeper() {
     let Some(machine) = Container::new() else {
         return;
@@ -69,7 +69,7 @@ fn the_sample_founds_a_cluster_only_without_zookeeper() {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn an_upgrade_from_0_1_5_keeps_the_settings() {
     let Some(machine) = Container::new() else {
         return;

@@ -47,7 +47,7 @@ impl Container {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn nothing_starts_zookeeper_after_the_switch() {
     let Some(mut machine) = Container::new() else {
         return;
@@ -105,7 +105,7 @@ fn nothing_starts_zookeeper_after_the_switch() {
 }
 
 #[test]
-#[ignore = "needs root and a Debian system: cargo xtask test --swap"]
+#[ignore = "needs root and a Debian system: cargo xtask test swap"]
 fn a_unit_is_blocked_under_any_name_unless_it_runs_otterkeeper() {
     let Some(machine) = Container::new() else {
         return;

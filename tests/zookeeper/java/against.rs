@@ -48,7 +48,7 @@ const RAW: i32 = i32::MIN + 1;
 const TOLD: usize = 12;
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn otterkeeper_answers_as_zookeeper_does() {
     let fewer = number("OTTERKEEPER_REQUESTS").map_or(1_000, |wanted| wanted / 100);
     let [alone, ensemble, short] = [ALONE, ENSEMBLE, SHORT].map(|wanted| wanted * fewer / 1_000);

@@ -19,7 +19,7 @@ fn check(cfg: &Path) -> (bool, String) {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_file_that_zookeeper_does_not_run_is_refused() {
     let zookeeper = ZooKeeper::start(2, Lifetimes::Long);
     for member in &zookeeper.members {
@@ -45,7 +45,7 @@ fn a_file_that_zookeeper_does_not_run_is_refused() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn the_flags_in_an_argument_file_are_saved_until_it_is_edited() {
     let (folder, jmx) = (temp_folder(), free_ports(1)[0]);
     let options = folder.path().join("jvm.options");

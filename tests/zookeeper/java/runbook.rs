@@ -51,7 +51,7 @@ fn go_back(machines: &mut Machines, outcome: &Outcome, java: &[String]) {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn the_program_is_swapped_and_swapped_back() {
     let mut machines = Machines::start(&Site::default());
     let outcome = move_over(&mut machines, SWAP, &[]);
@@ -60,7 +60,7 @@ fn the_program_is_swapped_and_swapped_back() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_mirror_takes_over_and_hands_back() {
     let mut machines = Machines::start(&Site {
         has_firewall: true,

@@ -86,7 +86,7 @@ pub(super) async fn fill(servers: &str, age: Age) -> Client {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn every_znode_comes_over_and_goes_back() {
     let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Long, &[SNAPSHOTS]);
     let servers = zookeeper.addresses().join(",");
@@ -147,7 +147,7 @@ fn every_znode_comes_over_and_goes_back() {
 
 /// Each version that there is besides the one of the other tests.
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn other_versions_come_over() {
     let others = std::env::var("OTTERKEEPER_OTHER_ZOOKEEPERS");
     let others =

@@ -1,4 +1,4 @@
-//! ZooKeeper's processes for the differential test. `cargo xtask test --against-zookeeper` installs the jars
+//! ZooKeeper's processes for the differential test. `cargo xtask test against-zookeeper` installs the jars
 //! and names their folder.
 
 use std::fs;

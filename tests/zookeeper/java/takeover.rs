@@ -77,7 +77,7 @@ fn start_mirror(
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_mirror_takes_over_without_losing_a_write() {
     let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Short, &[SNAPSHOTS]);
     let door = |server: String| Relay::open(&free_address(), &server, Duration::ZERO).unwrap();
@@ -154,7 +154,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn doctor_says_whether_a_mirror_is_fed() {
     let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Short, &[]);
     let doors = [free_address(), free_address(), free_address()];
@@ -177,7 +177,7 @@ fn doctor_says_whether_a_mirror_is_fed() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn the_ports_of_the_live_configuration_count_also_after_an_election() {
     let mut zookeeper = ZooKeeper::start_with(3, Lifetimes::Short, &[]);
     // The file is wrong: these ports refuse connections.

@@ -6,7 +6,7 @@ use otterkeeper_tests::process::Cluster;
 use crate::zookeeper::java::servers::java;
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn zookeepers_classes_find_the_addresses_that_an_operator_named() {
     let silent = Cluster::start(3);
     assert_eq!(addresses(&silent), "");

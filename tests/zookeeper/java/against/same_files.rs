@@ -90,7 +90,7 @@ fn compare(site: &Site, files: &[&str], doors: &[Door]) {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_latin1_file_and_the_flags_of_java() {
     let site = Site::new();
     site.shell(
@@ -107,7 +107,7 @@ fn a_latin1_file_and_the_flags_of_java() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn an_enforced_scheme_on_ipv6_loopback() {
     let file = "clientPort={0}\nclientPortAddress=::1\nenforce.auth.enabled=true\nenforce.auth.schemes=digest";
     let door = ("[::1]:{0}", "plain plain+digest=a:b", "plain+digest=a:b");
@@ -115,7 +115,7 @@ fn an_enforced_scheme_on_ipv6_loopback() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn required_sasl_with_a_jaas_file() {
     let site = Site::new();
     site.shell(
@@ -134,7 +134,7 @@ fn required_sasl_with_a_jaas_file() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_secure_port_beside_a_plain_one() {
     for (stores, more, at_plain, at_secure) in [
         (JKS, "", "plain", "ann"),
@@ -156,7 +156,7 @@ fn a_secure_port_beside_a_plain_one() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn an_ensemble_with_a_wildcard_as_own_address() {
     let file = |first: &str, second: &str| {
         format!(

@@ -126,7 +126,7 @@ fn move_securely(section: &str, site: Site, credentials: &Credentials) {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_site_with_tls_and_kerberos_is_swapped() {
     let credentials = credentials();
     let site = Site {
@@ -138,7 +138,7 @@ fn a_site_with_tls_and_kerberos_is_swapped() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
     let credentials = credentials();
     let stores = stores(&credentials, "server").join("\n");
@@ -154,7 +154,7 @@ fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+#[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
 fn a_mirror_keeps_the_login_that_only_javas_flags_demand() {
     let folder = temp_folder();
     let jaas = |section: &str, options: &str| {

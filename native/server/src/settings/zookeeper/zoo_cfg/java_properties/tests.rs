@@ -1,4 +1,4 @@
-//! Generated files, compared with Java itself under `cargo xtask test --swap`, and otherwise with
+//! Generated files, compared with Java itself under `cargo xtask test swap`, and otherwise with
 //! the checksum of its output.
 
 use std::process::Command;
