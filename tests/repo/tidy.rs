@@ -16,3 +16,4 @@ mod features;
 mod layers;
 mod portable;
 mod text;
+mod words;

@@ -28,7 +28,7 @@ fn forward_a_write(trio: &mut Trio) {
 
 /// Otherwise its session's end could follow the write in the log.
 #[test]
-fn a_forwarded_write_is_a_sign_of_life_when_it_arrives() {
+fn a_forwarded_write_renews_its_session_when_it_arrives() {
     let mut trio = Trio::new(|_| {});
     trio.pass(1_000);
     let before = trio.now - Span::from_ms(1);
@@ -39,7 +39,7 @@ fn a_forwarded_write_is_a_sign_of_life_when_it_arrives() {
 
 /// Its client counts the timeout from the reply.
 #[test]
-fn a_forwarded_write_is_a_sign_of_life_when_it_is_applied() {
+fn a_forwarded_write_renews_its_session_when_it_is_applied() {
     let mut trio = Trio::new(|_| {});
     trio.syncs = false;
     forward_a_write(&mut trio);
