@@ -81,7 +81,8 @@ fn a_broken_link_between_followers_is_named_and_counted_everywhere() {
             || may_stop(one),
             |(code, _)| *code == Some(0),
         );
-        assert_eq!(ask(server, "cluster")["failure_tolerance"], 0);
+        let shown = || ask(server, "/api/v1/cluster")["failure_tolerance"].clone();
+        wait_until("the report agrees", shown, |count| *count == 0);
     }
     let (code, refusal) = run(&servers, "cluster rebalance");
     assert!(code == Some(1) && refusal.contains(&cause), "{refusal}");
