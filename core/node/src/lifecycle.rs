@@ -193,7 +193,7 @@ impl Lifecycle {
                 self.contacts.linked.remove(&peer);
                 self.empty_peers.remove(&peer);
             }
-            Input::TakeOverRequest(wish) => self.wish(wish),
+            Input::TakeOverRequest(request) => self.request_take_over(request),
             Input::AcceptLoginLoss(accepts) => self.take_over.accepts_login_loss = accepts,
             Input::ZooKeeper(observation) => self.observe(observation, node),
         }

@@ -110,7 +110,7 @@ pub enum Task {
 
 #[derive(Default)]
 pub struct TakeOver {
-    wish: TakeOverRequest,
+    request: TakeOverRequest,
     is_ordered: bool,
     pub(super) accepts_login_loss: bool,
     /// What the other members have reported in their last handshakes.
@@ -149,7 +149,7 @@ impl Lifecycle {
 
     #[must_use]
     pub fn wants_take_over(&self) -> bool {
-        self.take_over.wish != TakeOverRequest::Withdrawn
+        self.take_over.request != TakeOverRequest::Withdrawn
             || self.take_over.is_ordered
             || self.is_switching()
     }
@@ -171,10 +171,10 @@ impl Lifecycle {
         }
     }
 
-    pub(super) fn wish(&mut self, wish: TakeOverRequest) {
-        self.take_over.is_ordered |= wish == TakeOverRequest::Ordered;
-        self.take_over.wish = wish;
-        self.take_over.accepts_login_loss &= wish != TakeOverRequest::Withdrawn;
+    pub(super) fn request_take_over(&mut self, request: TakeOverRequest) {
+        self.take_over.is_ordered |= request == TakeOverRequest::Ordered;
+        self.take_over.request = request;
+        self.take_over.accepts_login_loss &= request != TakeOverRequest::Withdrawn;
         if !self.wants_take_over() {
             self.take_over.fence = Fence::Open;
         }
@@ -268,7 +268,7 @@ impl Lifecycle {
                 (self.take_over.is_feeding, self.take_over.fence) = (false, Fence::Open);
                 self.take_over.obstacles = Vec::from([why]);
                 if let Some(survey) = survey
-                    && self.take_over.wish == TakeOverRequest::Forced
+                    && self.take_over.request == TakeOverRequest::Forced
                     && self.judge(&survey, true, node)
                 {
                     self.take_over.caveats = survey.caveats;

@@ -84,7 +84,7 @@ impl Survey {
         let mut viewers: Vec<Viewer> = Vec::new();
         let mut next = tokio::time::Instant::now();
         loop {
-            let wish = tokio::select! {
+            let request = tokio::select! {
                 biased;
                 () = sleep_until(next), if !viewers.is_empty() => {
                     next = tokio::time::Instant::now() + LOOK_EVERY;
@@ -93,13 +93,13 @@ impl Survey {
                     viewers.retain(|viewer| !is_leaving && viewer.take(&state));
                     continue;
                 }
-                wish = wishes.recv() => wish,
+                request = wishes.recv() => request,
             };
             let state = match &self.last {
                 Some((made, state)) if made.elapsed() <= LOOK_EVERY => state.clone(),
                 _ => self.look().await,
             };
-            match wish {
+            match request {
                 // An error means that the HTTP client has gone.
                 Some(SurveyRequest::Once(sender)) => drop(sender.send(state)),
                 Some(SurveyRequest::Follow(viewer)) => {

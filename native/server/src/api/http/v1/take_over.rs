@@ -17,7 +17,7 @@ pub(in crate::api::http) async fn request(
     Params(query): Params<TakeOverQuery>,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async move |site, node| {
-        let wish = if query.zookeeper_lost {
+        let request = if query.zookeeper_lost {
             TakeOverRequest::Forced
         } else {
             TakeOverRequest::Requested
@@ -26,7 +26,7 @@ pub(in crate::api::http) async fn request(
         site.peers.lifecycle().tell_and_wait(consent).await;
         site.peers
             .lifecycle()
-            .tell_and_wait(Input::TakeOverRequest(wish))
+            .tell_and_wait(Input::TakeOverRequest(request))
             .await;
         let mut report = reply(site.peers.lifecycle().take_over())?;
         let memory = node.with_view(|view| memory::usage(site.peers.budget(), view));
@@ -41,8 +41,8 @@ pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, async |site, node| {
-        let wish = Input::TakeOverRequest(TakeOverRequest::Withdrawn);
-        site.peers.lifecycle().tell_and_wait(wish).await;
+        let request = Input::TakeOverRequest(TakeOverRequest::Withdrawn);
+        site.peers.lifecycle().tell_and_wait(request).await;
         let report = site.peers.lifecycle().take_over();
         // A provisional cluster has never taken over.
         let outage = node.with_view(|view| view.outage());
