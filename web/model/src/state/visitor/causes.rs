@@ -14,8 +14,8 @@ use crate::wording::intervention_text;
 
 impl Truth<'_> {
     /// Whether a sentence about a cause is true; `None` if it is no such sentence.
-    pub(super) fn judge_cause(&self, sentence: &str, value: &str) -> Option<bool> {
-        let (sim, numbers) = (self.sim, numbers(sentence));
+    pub(super) fn judge_cause(&self, claim_text: &str, value: &str) -> Option<bool> {
+        let (sim, numbers) = (self.sim, numbers(claim_text));
         let number = |index: usize| numbers.get(index).copied().unwrap_or_default();
         let (node, other) = (NodeId(number(0)), NodeId(number(1)));
         let nodes = || numbers.iter().map(|id| NodeId(*id));
@@ -24,7 +24,7 @@ impl Truth<'_> {
         let up = |from, to| sim.link(from, to).up;
         let term_of = |id| sim.node(id).map(|view| view.term().0);
         let last = sim.actions().last().map(|one| &one.intervention);
-        let says = |words| sentence.contains(words);
+        let says = |words| claim_text.contains(words);
         Some(if says("saw a higher term and stepped down") {
             self.stepped_down(node, RoleReason::HigherTerm)
         } else if says("heard from no majority") {
@@ -97,10 +97,10 @@ impl Truth<'_> {
             leader == Some(node) && numbers[1..] == [self.reach(node) as u64, all]
         } else if says("already leads") {
             leader == Some(node) && last == Some(&SimAction::Campaign(node))
-        } else if sentence.starts_with("Client ") {
+        } else if claim_text.starts_with("Client ") {
             let words = &self.model.words;
             last.is_some_and(|action| {
-                intervention_text(words, action).starts_with(sentence.trim_end())
+                intervention_text(words, action).starts_with(claim_text.trim_end())
             })
         } else if says("was asked to hand over") {
             last == Some(&SimAction::Transfer {

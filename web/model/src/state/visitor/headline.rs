@@ -103,8 +103,8 @@ impl Truth<'_> {
     }
 
     /// Whether a sentence about the cluster's state is true; `None` if it is no such sentence.
-    fn judge_state(&self, sentence: &str, value: &str) -> Option<bool> {
-        let (sim, numbers) = (self.sim, numbers(sentence));
+    fn judge_state(&self, claim_text: &str, value: &str) -> Option<bool> {
+        let (sim, numbers) = (self.sim, numbers(claim_text));
         let node = NodeId(numbers.first().copied().unwrap_or_default());
         let term = numbers.last().copied().unwrap_or_default();
         let all = sim.nodes().count();
@@ -119,7 +119,7 @@ impl Truth<'_> {
         let is_led = sim.leader().is_some_and(|id| self.has_majority(id));
         let cheats = sim.settings().planted == Some(Flaw::CommitsAlone);
         let has_role = |id, role| sim.node(id).is_some_and(|view| view.role() == role);
-        let says = |words| sentence.contains(words);
+        let says = |words| claim_text.contains(words);
         Some(if says("rings drain") {
             let beats = |id: &NodeId| has_role(*id, Role::Leader) && !sim.is_paused(*id);
             let is_heard = |from| together(sim).iter().any(|to| sim.link(from, *to).up);
@@ -174,8 +174,8 @@ impl Truth<'_> {
     }
 
     /// Whether a sentence about a write is true; `None` if it is no such sentence.
-    fn judge_write(&self, sentence: &str, value: &str) -> Option<bool> {
-        let (sim, numbers) = (self.sim, numbers(sentence));
+    fn judge_write(&self, claim_text: &str, value: &str) -> Option<bool> {
+        let (sim, numbers) = (self.sim, numbers(claim_text));
         let all = sim.nodes().count() as u64;
         // A sentence in the second line is about the value in the first.
         let text = self.model.headline().text;
@@ -200,7 +200,7 @@ impl Truth<'_> {
             };
             one.event >= self.move_began() && value_of(request) == Some(value.as_bytes())
         });
-        let says = |words| sentence.contains(words);
+        let says = |words| claim_text.contains(words);
         Some(if says("A client sends") {
             is_move
         } else if says("Every write goes through") {
@@ -340,13 +340,13 @@ impl Truth<'_> {
 /// The sentences of a line. One that continues with the node of the one before stays with it.
 fn claims(line: &str) -> Vec<String> {
     let mut claims: Vec<String> = Vec::new();
-    for sentence in line.split_inclusive(". ") {
+    for claim_text in line.split_inclusive(". ") {
         let continues = ["It starts", "It is about", "It hasn"]
             .iter()
-            .any(|start| sentence.starts_with(start));
+            .any(|start| claim_text.starts_with(start));
         match claims.last_mut() {
-            Some(last) if continues => *last += sentence,
-            _ => claims.push(sentence.to_owned()),
+            Some(last) if continues => *last += claim_text,
+            _ => claims.push(claim_text.to_owned()),
         }
     }
     claims
