@@ -96,6 +96,9 @@ pub struct Summary {
     /// see names and addresses. Absent if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub config_writers: Vec<String>,
+    /// Whether `enforce-auth` makes its clients log in. Absent before 0.1.6.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub requires_login: Option<bool>,
     /// Whether free disk space is below the `disk-reserve-bytes` setting.
     pub disk_nearly_full: bool,
     /// Whether clients may only read and delete, because the disks of too many members are nearly full.

@@ -152,6 +152,7 @@ fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
     findings.extend(config_writers(&running));
+    findings.extend(missing_logins(&running));
     findings.extend(mirror(&running));
     findings.extend(statuses(answers).filter_map(state));
     findings.extend(
@@ -295,6 +296,24 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
                  for good, run `otterkeeper cluster take-over --zookeeper-lost`"
             ),
         ),
+    })
+}
+
+/// The servers that let anonymous clients in, although others demand a login.
+fn missing_logins(running: &[(&String, &Status)]) -> Option<Finding> {
+    let servers = |requires_login| {
+        let all = running.iter();
+        let chosen =
+            all.filter(|(_, status)| status.summary.requires_login == Some(requires_login));
+        Vec::from_iter(chosen.map(|(server, _)| server.as_str())).join(", ")
+    };
+    let (open, closed) = (servers(false), servers(true));
+    (!open.is_empty() && !closed.is_empty()).then(|| {
+        let text = format!(
+            "clients must log in at {closed}, but get the same data without a login at {open}: \
+             give all members the same enforce-auth and users"
+        );
+        (Level::Warning, text)
     })
 }
 
@@ -475,6 +494,25 @@ mod tests {
                 (Level::Warning, "h:2: look here"),
             ],
         );
+    }
+
+    #[test]
+    fn a_member_that_demands_no_login_is_named_if_another_does() {
+        let mut all = [
+            member(1, "leader"),
+            member(2, "follower"),
+            member(3, "follower"),
+        ];
+        let (leads, spare) = ((Level::Good, "is the leader"), (Level::Good, "1 more"));
+        // An older member does not report it.
+        all[0]["requires_login"] = json!(true);
+        check(&all, &[leads, spare]);
+        all[2]["requires_login"] = json!(false);
+        let open = (
+            Level::Warning,
+            "at h:1, but get the same data without a login at h:3",
+        );
+        check(&all, &[leads, spare, open]);
     }
 
     #[test]

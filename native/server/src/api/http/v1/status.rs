@@ -213,6 +213,7 @@ fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> 
         watches: view.watches().len(),
         quotas_exceeded: quotas_exceeded(machine.tree()),
         config_writers: config_acl::writers(machine, viewer.is_admin),
+        requires_login: Some(!view.settings().enforce_auth.is_empty()),
         disk_nearly_full: verdicts(view).is_disk_nearly_full,
         only_deletes: verdicts(view).only_deletes,
         memory: Some(memory),
