@@ -56,8 +56,8 @@ use crate::telemetry::{audit, foreign_folder, logging, old_server, pauses};
 const FLUSH_LIMIT: Duration = Duration::from_secs(1);
 
 const UNKNOWN_FLAGS: &str = "the Java flags of the running ZooKeeper are unknown, so its logins \
-    may be missing and other ports may open: start from the settings that `serve --zoo-cfg FILE \
-    --check --save FILE` writes beside it";
+    may be missing, clients may get the data without one, and other ports may open: start from \
+    the settings that `serve --zoo-cfg FILE --check --save FILE` writes beside it";
 
 /// A member with valid settings that has not started yet.
 pub struct Launch {

@@ -39,7 +39,7 @@ pub(super) fn losses(needed: Logins, members: &BTreeMap<NodeId, Logins>) -> Vec<
         loss(
             |logins| logins.is_required,
             "ZooKeeper demands a login",
-            "--enforce-auth and its users",
+            "--enforce-auth with its scheme, usually sasl, and the users",
         ),
         loss(
             |logins| logins.has_sasl,

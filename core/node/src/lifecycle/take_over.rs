@@ -304,7 +304,8 @@ impl Lifecycle {
         let caveat = |it: &PortTest| {
             format!(
                 "the mirror could hold no connection to {}, so it cannot tell whether existing \
-             connections there are cut: stop ZooKeeper now, or their clients keep their locks",
+                 connections there are cut: stop ZooKeeper right after the take-over, or their \
+                 clients keep their locks",
                 it.address
             )
         };

@@ -74,6 +74,9 @@ impl Refusal {
             Error::MarshallingError => {
                 format!("{path}: the data is longer than the servers' --request-bytes permits")
             }
+            Error::SessionClosedRequireSaslAuth => {
+                format!("{error}: log in with a scheme that its --enforce-auth names")
+            }
             _ => format!("{path}: {error}"),
         };
         Self::new(code, error.name(), message)
