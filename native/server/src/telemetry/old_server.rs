@@ -13,15 +13,10 @@ static WARNING: Mutex<Option<String>> = Mutex::new(None);
 
 /// Keeps the warning up to date while `has_replaced_zookeeper` holds.
 pub(crate) async fn watch(data: PathBuf, has_replaced_zookeeper: impl Fn() -> bool) {
-    // The root is `/`, except in tests.
-    let data = absolute(data).unwrap_or_default();
-    let Some(root) = data.ancestors().find(|root| systemd::is_running(root)) else {
-        return;
-    };
     loop {
-        let root = root.to_owned();
+        let data = data.clone();
         if has_replaced_zookeeper()
-            && let Ok(now) = background::run("units", move || examine(&root)).await
+            && let Ok(now) = background::run("units", move || examine(&data)).await
         {
             let before = core::mem::replace(&mut *lock(), now.clone());
             if let Some(warning) = now.filter(|warning| before.as_ref() != Some(warning)) {
@@ -40,7 +35,10 @@ fn lock() -> MutexGuard<'static, Option<String>> {
     WARNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn examine(root: &Path) -> Option<String> {
+fn examine(data: &Path) -> Option<String> {
+    // The root is `/`, except in tests.
+    let data = absolute(data).ok()?;
+    let root = data.ancestors().find(|root| systemd::is_running(root))?;
     let own = systemd::service_of("self");
     let mut units = UnitFile::of_zookeeper(root);
     units.retain(|unit| !unit.is_blocked() && Some(&unit.name) != own.as_ref());
