@@ -166,8 +166,8 @@ fn the_shells_keys() {
     terminal.shows("Created /whiskers");
     terminal.shows(READY);
 
-    // Paths and commands are completed. Completion gives up when the server is slow, so the key is pressed
-    // again.
+    // Paths and commands are completed. Completion gives up when the server is slow, so the key is
+    // pressed again.
     let completes = |terminal: &mut Terminal, line: &str| {
         let complete = || {
             terminal.press(TAB);

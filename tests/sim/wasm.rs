@@ -1,5 +1,5 @@
-//! The core as wasm: runs and traces give the same digests there as natively. `cargo xtask test full` builds the
-//! wasm and passes its path; node.js runs it.
+//! The core as wasm: runs and traces give the same digests there as natively. `cargo xtask test
+//! full` builds the wasm and passes its path; node.js runs it.
 
 use std::process::Command;
 use std::{env, fs};

@@ -1,5 +1,5 @@
-//! The commands that the command line and the shell share: those of zkCli with the same flags, and a few more.
-//! Each has a file of its own.
+//! The commands that the command line and the shell share: those of zkCli with the same flags, and
+//! a few more. Each has a file of its own.
 
 use clap::builder::{Resettable, StyledStr};
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
@@ -72,8 +72,8 @@ impl SessionCommand {
         )
     }
 
-    /// Reads the command's files and standard input. That can block for longer than a session lasts,
-    /// so it must not happen on the thread of one.
+    /// Reads the command's files and standard input. That can block for longer than a session
+    /// lasts, so it must not happen on the thread of one.
     pub(crate) fn prepare(mut self, input: StandardInput) -> Result<Prepared, Failure> {
         match &mut self {
             Self::Set(args) => args.source.read(input)?,
@@ -130,8 +130,8 @@ impl Prepared {
     }
 }
 
-/// A command on the command line, where it has the options for the connection too. The shell has a connection
-/// already.
+/// A command on the command line, where it has the options for the connection too. The shell has a
+/// connection already.
 pub(crate) struct Online {
     /// Options for the connection and the output.
     pub(crate) remote: Remote,

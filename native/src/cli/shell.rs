@@ -1,5 +1,5 @@
-//! `otterkeeper shell`: runs several commands in one session, with a history and completion of commands and paths.
-//! From a pipe, it reads lines without showing a prompt. `terminal` reads the input.
+//! `otterkeeper shell`: runs several commands in one session, with a history and completion. From a
+//! pipe, it reads lines without showing a prompt. `terminal` reads the input.
 
 mod line_reader;
 mod outside;

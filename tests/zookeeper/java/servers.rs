@@ -1,5 +1,5 @@
-//! ZooKeeper's processes for the differential test. `cargo xtask test against-zookeeper` installs the jars
-//! and names their folder.
+//! ZooKeeper's processes for the differential test. `cargo xtask test against-zookeeper` installs
+//! the jars and names their folder.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,11 +1,11 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the
-//! safety phase runs them under load, with some well-timed ones (`targeted_faults`). Then everything is
-//! healed, and the cluster must work again (`heal`). Half of the seeds end with a `fault_phase`, such
-//! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
-//! quarter follow one from empty disks on (`lifecycle`). Some run one short of memory or disk space
-//! (`exhaustion`), one whose clients use the whole API (`api`), one that changes its leader or its
-//! members on `slow_disks`, or one with leader `priorities`. `reached` counts the situations that
-//! came up.
+//! safety phase runs them under load, with some well-timed ones (`targeted_faults`). Then
+//! everything is healed, and the cluster must work again (`heal`). Half of the seeds end with a
+//! `fault_phase`, such as a fault that is never repaired. A quarter go on to overload a second
+//! cluster (`load`), and a quarter follow one from empty disks on (`lifecycle`). Some run one short
+//! of memory or disk space (`exhaustion`), one whose clients use the whole API (`api`), one that
+//! changes its leader or its members on `slow_disks`, or one with leader `priorities`. `reached`
+//! counts the situations that came up.
 
 mod api;
 mod arrivals;

@@ -87,7 +87,8 @@ impl Endpoint {
         })
     }
 
-    /// The endpoint of a port for ZooKeeper's clients. Without `tls`, it demands TLS if this one does.
+    /// The endpoint of a port for ZooKeeper's clients. Without `tls`, it demands TLS if this one
+    /// does.
     pub(crate) fn for_zookeeper(&self, tls: Option<PortTls>) -> Rc<Self> {
         Rc::new(Self {
             protocol: Protocol::ZooKeeper,

@@ -49,7 +49,8 @@ pub fn load<T>(
 }
 
 impl Store {
-    /// Opens the directory. Once the server runs, `wait_for_space` says whether it waits for room on the disk.
+    /// Opens the directory. Once the server runs, `wait_for_space` says whether it waits for room
+    /// on the disk.
     pub fn open(
         data: &Path,
         identity: &Identity,

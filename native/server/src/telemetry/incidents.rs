@@ -128,7 +128,8 @@ static TALLIES: Mutex<[Tally; Incident::ALL.len()]> = Mutex::new(
     }; Incident::ALL.len()],
 );
 
-/// Counts an incident, and logs what `message` says unless there was a line about its kind a moment ago.
+/// Counts an incident, and logs what `message` says unless there was a line about its kind a moment
+/// ago.
 pub(crate) fn note(incident: Incident, message: impl FnOnce() -> String) {
     let Some(unlogged) = count_one(incident, Instant::now()) else {
         return;

@@ -64,7 +64,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             &mut crate::cli::console::terminal::stdout(),
         )
         .await;
-        // Other commands end quietly when their reader leaves, but half an export must not look like a success.
+        // Other commands end quietly when their reader leaves, but half an export must not look
+        // like a success.
         return saved.map_err(|failure| match failure {
             Failure::Output(error) => cut_off(&format!("cannot write to standard output: {error}")),
             failure => failure,

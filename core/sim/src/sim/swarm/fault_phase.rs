@@ -97,7 +97,8 @@ impl<'a> FaultPhase<'a> {
     }
 
     fn draw_and_run(&mut self, plan: &mut String) -> Flow {
-        // A change that waits for a lost disk is given up only after a minute, and the fault phase needs known members.
+        // A change that waits for a lost disk is given up only after a minute, and the fault phase
+        // needs known members.
         self.wait(Span::from_ms(2_000), is_settled)?
             .then_some(())
             .ok_or(Over)?;

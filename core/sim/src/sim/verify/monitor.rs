@@ -1,5 +1,5 @@
-//! Checks the guarantees that span time, in every run and while faults last. The swarm's `fault_phase` adds tighter deadlines
-//! for the situations that it sets up.
+//! Checks the guarantees that span time, in every run and while faults last. The swarm's
+//! `fault_phase` adds tighter deadlines for the situations that it sets up.
 
 use alloc::format;
 use alloc::string::String;

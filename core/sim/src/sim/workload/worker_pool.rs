@@ -1,6 +1,6 @@
 //! Many recipes on one session, as a pool of workers in one process runs them: workers on one
-//! queue, contenders for one lock, and producers. The worker pool checks that no two of them are given
-//! the same thing.
+//! queue, contenders for one lock, and producers. The pool checks that no two of them are given the
+//! same thing.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -321,7 +321,8 @@ impl WorkerPool {
     }
 }
 
-/// A client holds its worker pool through this trait, so that the page, which makes none, links none.
+/// A client holds its worker pool through this trait, so that the page, which makes none, links
+/// none.
 pub(crate) trait HostedPool: Send + Sync + UnwindSafe + RefUnwindSafe {
     fn get(&self) -> &WorkerPool;
     fn get_mut(&mut self) -> &mut WorkerPool;

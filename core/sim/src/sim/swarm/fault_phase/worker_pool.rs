@@ -1,4 +1,5 @@
-//! A worker pool of recipes on one session, whose connection breaks while their writes are in flight.
+//! A worker pool of recipes on one session, whose connection breaks while their writes are in
+//! flight.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
