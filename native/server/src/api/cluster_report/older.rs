@@ -1,5 +1,5 @@
-//! Members of earlier versions answer no questions on their connections. They have `/api/status`, and what it says is
-//! shown in the words of today's reports.
+//! Members of earlier versions answer no questions on their peer connections, so their
+//! `/api/status` is converted to a report.
 
 use core::time::Duration;
 use std::rc::Rc;
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(1);
 
 /// What a member at this address answers, as `report::of_member` has it; null without an answer.
 pub(super) async fn ask(endpoint: Rc<Endpoint>, address: String) -> Value {
-    json!(status(&endpoint, &address).await.and_then(in_present_words))
+    json!(status(&endpoint, &address).await.and_then(to_answer))
 }
 
 async fn status(endpoint: &Endpoint, address: &str) -> Option<Status> {
@@ -29,7 +29,7 @@ async fn status(endpoint: &Endpoint, address: &str) -> Option<Status> {
     serde_json::from_slice(&reply.ok()?.1).ok()
 }
 
-fn in_present_words(status: Status) -> Option<Answer> {
+fn to_answer(status: Status) -> Option<Answer> {
     let (state, summary) = (status.summary.state, status.summary);
     if state == State::Unknown {
         return None;
@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn a_status_becomes_a_report() {
-        let convert = |status| json!(in_present_words(serde_json::from_value(status).unwrap()));
+        let convert = |status| json!(to_answer(serde_json::from_value(status).unwrap()));
         let status = json!({
             "state": "running", "version": "0.1.0", "id": 1, "role": "leader", "term": "3", "leader": 1, "commit": "17",
             "applied": "16", "durable": "18", "first_index": "1", "last_index": "19", "digest": "00ff", "znodes": 4,

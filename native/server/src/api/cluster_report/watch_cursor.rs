@@ -1,11 +1,11 @@
-//! The place of a watch in the list of all, from which the next page of the list goes on.
+//! The position in the sorted list of watches at which the next page starts.
 
 use core::fmt;
 use core::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A client has one watch of a kind on a path, so no two watches have the same place.
+/// A client has one watch of a kind on a path, so no two watches have the same cursor.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct WatchListCursor {
     pub(super) path: String,
@@ -13,7 +13,7 @@ pub(crate) struct WatchListCursor {
     pub(super) kind: String,
 }
 
-/// The path comes last, because it may have blanks.
+/// The path comes last, because it may contain spaces.
 impl fmt::Display for WatchListCursor {
     fn fmt(&self, text: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(text, "{} {} {}", self.session, self.kind, self.path)
@@ -39,13 +39,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_read_as_it_is_written() {
-        let place = WatchListCursor {
+    fn a_cursor_survives_a_round_trip() {
+        let cursor = WatchListCursor {
             path: "/with a blank".to_owned(),
             session: 7,
             kind: "data".to_owned(),
         };
-        assert_eq!(place.to_string().parse(), Ok(place));
+        assert_eq!(cursor.to_string().parse(), Ok(cursor));
         for wrong in ["", "7", "7 data", "x data /a"] {
             assert_eq!(wrong.parse::<WatchListCursor>(), Err(()), "{wrong}");
         }
