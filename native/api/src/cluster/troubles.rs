@@ -7,6 +7,8 @@ use crate::names::TroubleKind;
 
 /// By how much two members' times for one event may differ, because each samples once a second.
 const SLACK_MS: u64 = 2_500;
+/// How long after its start a member may take to reconnect.
+const RECONNECT_MS: u64 = 10_000;
 
 /// A period in which a symptom kept recurring. A member looks for symptoms once a second.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -116,7 +118,11 @@ impl Cluster {
             .filter_map(|id| self.report(id))
             .flat_map(|end| &end.troubles);
         let is_peer_away = trouble.peer.is_some_and(|peer| {
-            let has_restarted = |uptime| uptime <= trouble.started_ms_ago() + SLACK_MS;
+            // A link may be bad from the start, so the trouble must also end with the restart.
+            let has_restarted = |uptime| {
+                uptime <= trouble.started_ms_ago() + SLACK_MS
+                    && uptime <= trouble.age_ms + RECONNECT_MS
+            };
             let report = self.report(peer);
             self.is_link_down(member, peer)
                 || report.is_none_or(|report| report.uptime_ms.is_some_and(has_restarted))
@@ -180,5 +186,16 @@ mod tests {
         assert_eq!(after_a_stall(restarted), [""; 0]);
         assert_eq!(after_a_stall(|all| cut(all, 1, 2)), [""; 0]);
         assert_eq!(after_a_stall(|all| all[1]["report"] = Value::Null), [""; 0]);
+    }
+
+    #[test]
+    fn a_link_that_is_bad_from_the_start_is_named() {
+        let named = after_a_stall(|all| {
+            for member in &mut all[..2] {
+                member["report"]["uptime_ms"] = 90_000.into();
+                member["report"]["troubles"][0]["duration_ms"] = 30_000.into();
+            }
+        });
+        assert_eq!(named.len(), 1);
     }
 }
