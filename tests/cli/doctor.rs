@@ -1,7 +1,9 @@
 //! What `doctor` and the `cluster` commands say of protected servers.
 
+use core::sync::atomic::{AtomicBool, Ordering};
 use std::process::Command;
 
+use otterkeeper_rig::relay::Relay;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wait_until};
 
@@ -50,6 +52,27 @@ fn a_server_that_refuses_is_not_called_absent() {
             );
         }
     }
+}
+
+#[test]
+fn a_member_that_has_replied_is_not_asked_at_its_other_address() {
+    static IS_OPEN: AtomicBool = AtomicBool::new(true);
+    let mut cluster = Cluster::prepare(3, &[]);
+    let relays = [0, 1, 2].map(|number| {
+        let route = |_: &_| IS_OPEN.load(Ordering::Relaxed).then(Default::default);
+        Relay::routed("127.0.0.1:0", &cluster.member(number).http, route).unwrap()
+    });
+    cluster.set_addresses(&relays.each_ref().map(|relay| relay.address.clone()));
+    cluster.run_all();
+    cluster.wait_all();
+    let doctor = || run(&[&["doctor", "--server", &cluster.servers()]]);
+    let is_healthy = |(code, report): &(_, String)| {
+        *code == Some(0) && report.contains("can tolerate losing 1 more")
+    };
+    wait_until("all members are linked", doctor, is_healthy);
+    // The members keep their connections.
+    IS_OPEN.store(false, Ordering::Relaxed);
+    wait_until("the given addresses suffice", doctor, is_healthy);
 }
 
 #[test]

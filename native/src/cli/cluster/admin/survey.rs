@@ -77,9 +77,10 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
     let Servers { server, access } = servers;
     let mut answers = Answers::new();
     let mut known = BTreeSet::new();
-    let mut ahead = VecDeque::from(server.clone());
-    while let Some(server) = ahead.pop_front() {
-        if answers.contains_key(&server) {
+    let mut ahead = VecDeque::from_iter(server.iter().map(|given| (given.clone(), None)));
+    while let Some((server, expected)) = ahead.pop_front() {
+        // Skip members that have replied, whatever their address was.
+        if answers.contains_key(&server) || expected.is_some_and(|member| known.contains(&member)) {
             continue;
         }
         let answer = status_of(access, &server).await.and_then(Answer::read);
@@ -93,10 +94,8 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
             {
                 continue;
             }
-            // Skip members that have replied, whatever their address was.
             let others = status.other_members.iter();
-            let others = others.filter(|other| !known.contains(&member(other.id)));
-            ahead.extend(others.map(|other| other.http.clone()));
+            ahead.extend(others.map(|other| (other.http.clone(), Some(member(other.id)))));
         }
         answers.insert(server, answer);
     }
