@@ -135,7 +135,8 @@ fn an_old_copy_of_a_sole_voter_stays_marked_and_keeps_its_writes() {
     cluster.run(0);
     cluster.command(0, "create /astray");
     signal_others(&cluster, Signal::CONT);
-    wait_for_state(&cluster, 0, "old-copy");
+    // The status shows the mark at once, but the log only when it is durable.
+    cluster.wait_for_log(0, "state old-copy");
 
     (0..3).for_each(|number| cluster.kill(number));
     cluster.run(0);
