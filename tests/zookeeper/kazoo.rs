@@ -117,9 +117,10 @@ impl Kazoo {
 
 /// How long to wait for a lock: patiently if it should be granted, briefly to see that it is not.
 const fn time_for(is_granted: bool) -> Duration {
-    match is_granted {
-        true => WAIT_TIMEOUT,
-        false => Duration::from_millis(500),
+    if is_granted {
+        WAIT_TIMEOUT
+    } else {
+        Duration::from_millis(500)
     }
 }
 

@@ -151,10 +151,11 @@ impl Subcommand for Online {
             let (short, long) = (own(command.get_about()), own(command.get_long_about()));
             let has_file = command.get_name() == "export";
             let command = Remote::augment_args(command).about(short).long_about(long);
-            match has_file {
+            if has_file {
                 // Its -o names a file.
-                true => command.mut_arg("format", |format| format.short(None)),
-                false => command,
+                command.mut_arg("format", |format| format.short(None))
+            } else {
+                command
             }
         });
         cmd.subcommands(online)

@@ -253,9 +253,10 @@ impl Reader {
             .map_err(|error| format!("{program}: {error}"))?;
         let printed = String::from_utf8_lossy(&output.stdout).into_owned();
         let complained = String::from_utf8_lossy(&output.stderr);
-        match output.status.success() {
-            true => Ok(printed),
-            false => Err(format!("{}\n{printed}{complained}", output.status)),
+        if output.status.success() {
+            Ok(printed)
+        } else {
+            Err(format!("{}\n{printed}{complained}", output.status))
         }
     }
 }

@@ -284,7 +284,7 @@ fn large_tree(ensemble: &mut Ensemble, results: &mut Results) -> Result<()> {
     let started = Instant::now();
     ensemble.restart(follower)?;
     while let Err(error) = read() {
-        if TIMEOUT < started.elapsed() {
+        if started.elapsed() > TIMEOUT {
             return Err(error.context("a member is not serving after startup"));
         }
         thread::sleep(Duration::from_millis(10));

@@ -43,7 +43,7 @@ impl NodeHandle {
     pub(crate) async fn send_clients_away(&self) -> usize {
         let (clients, until) = (self.connections(), Instant::now() + LIMIT);
         self.shared.is_leaving.set(true);
-        while 0 < self.shared.served.get() && Instant::now() < until {
+        while self.shared.served.get() > 0 && Instant::now() < until {
             self.disconnect_idle(PORTION, |_| true);
             sleep(INTERVAL).await;
         }

@@ -157,9 +157,10 @@ impl Peers {
 
     fn warn_of_refusal(&self, peer: NodeId, message: &str) {
         let message = format!("refused member {peer}: {message}");
-        match self.lifecycle().is_joining() {
-            true => tracing::debug!("{message}"),
-            false => self.0.warnings.warn(&message),
+        if self.lifecycle().is_joining() {
+            tracing::debug!("{message}");
+        } else {
+            self.0.warnings.warn(&message);
         }
     }
 
@@ -270,12 +271,11 @@ impl Peers {
             }
             // A refusal proves nothing about its sender, so none stops this member.
             Handshake::Refused { message, .. } => {
-                match self.lifecycle().is_joining() {
-                    true => tracing::debug!(peer = %to, "refused by the peer: {message}"),
-                    false => self
-                        .0
-                        .warnings
-                        .warn(&format!("refused by member {to}: {message}")),
+                if self.lifecycle().is_joining() {
+                    tracing::debug!(peer = %to, "refused by the peer: {message}");
+                } else {
+                    let warning = format!("refused by member {to}: {message}");
+                    self.0.warnings.warn(&warning);
                 }
                 None
             }

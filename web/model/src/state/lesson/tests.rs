@@ -130,7 +130,7 @@ fn every_screen_is_short_names_who_is_there_and_comes_soon() {
                     .iter()
                     .flat_map(|words| faults(progress(model), words)),
             );
-            if TIMEOUT < waited {
+            if waited > TIMEOUT {
                 wrong.push(format!("{key}: comes after {waited} ms"));
             }
             // A task that is done before its button is pressed would show its outcome twice.
