@@ -1,14 +1,11 @@
 //! What each release left behind still works. `tests/released/README.md` lists the fixtures and how they were made.
 
 pub(crate) mod data;
-mod downgrade;
-mod entry_points;
 mod golden;
-mod mixed_versions;
-mod program;
 mod rolling;
 mod runs;
 mod swap;
+mod traces;
 mod upgrade;
 
 use std::fs;

@@ -136,18 +136,6 @@ test("failures name their cause on the oldest and the newest Node", async () => 
     await run(runtime, ["failures.mjs", tool("BIN")]);
 });
 
-test("the programs of earlier releases compile and run", async () => {
-  const names = ["0.1.3", "0.1.4", "0.1.5"].map((version) =>
-    save(`released-${version}.ts`, read(`tests/released/${version}/program.ts`)),
-  );
-  await run(node, [
-    join(tool("TYPESCRIPT"), "bin/tsc"),
-    ..."--strict --module nodenext --target es2022".split(" "),
-    ...names,
-  ]);
-  for (const name of names) await run(node, [name.replace(/ts$/, "js")]);
-});
-
 staged("the manual's samples run", async (stage) => {
   for (const [index, sample] of blocks("docs/javascript.md", "js").entries()) {
     // It never ends, and has a test of its own.

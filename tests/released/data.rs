@@ -8,17 +8,16 @@ mod v0_1_5;
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 
-use crate::server::lifecycle::wait_for_state;
-use otterkeeper::files::Dir;
-use otterkeeper::identity::DataDir;
-use otterkeeper::snapshots::Snapshots;
-use otterkeeper::wal::{SEGMENT_BYTES, Wal};
+use otterkeeper_core::base::id::{Index, NodeId, SessionId};
+use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::NodeConfig;
-use otterkeeper_core::id::{Index, NodeId, SessionId};
 use otterkeeper_core::node::{Boot, Node, digest_id};
 use otterkeeper_core::request::{Identity, Reply, Request};
-use otterkeeper_core::time::Time;
 use otterkeeper_core::wire::json::{decode_request, encode_reply};
+use otterkeeper_server::storage::files::Dir;
+use otterkeeper_server::storage::identity::DataDir;
+use otterkeeper_server::storage::snapshots::Snapshots;
+use otterkeeper_server::storage::wal::{SEGMENT_BYTES, Wal};
 use otterkeeper_tests::process::{
     Cluster, WAIT_TIMEOUT, lock_fixed_ports, otterkeeper, temp_folder,
 };
@@ -26,6 +25,7 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 use super::{path, text, unpack};
+use crate::server::lifecycle::wait_for_state;
 
 /// The identity of the client that read everything.
 const ANN: &str = "ann:secret";

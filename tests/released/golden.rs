@@ -18,12 +18,12 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::request::{Acl, Op, Reply, Response};
+use otterkeeper_core::request::{Acl, Batch, Op, Operation, Reply, Response};
 use otterkeeper_core::service::command::{LogCommand, Origin, WriteRequest};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
-use otterkeeper_core::wire::{self, Rebuild, WireError};
+use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
 use otterkeeper_tests::counting::peak_bytes;
 
 use self::samples::{
@@ -123,10 +123,71 @@ fn golden_bytes_altered_do_no_harm() {
 }
 
 #[test]
-fn ending_a_session_has_its_own_version() {
-    use otterkeeper_core::base::id::SessionId;
-    use otterkeeper_core::service::command::LogCommand;
+fn later_messages_keep_their_envelope() {
+    // A `Forward` of one command, at the position `u64::MAX`.
+    let envelope = |contents: &[u8]| {
+        let length = contents.len() as u8;
+        [&[1, 1, 0][..], &[0xFF; 9], &[1, 1, length], contents].concat()
+    };
+    let (number, sessions) = (30, vec![SessionId(5)]);
+    let renewed = PeerMessage::Renewed {
+        number,
+        refused: sessions.clone(),
+        commit: Index(9),
+    };
+    let gap = PeerMessage::Gap {
+        stream: 1,
+        taken: 2,
+    };
+    for (message, contents) in [
+        (PeerMessage::AskLevel { number }, &[2, 0, 30][..]),
+        (PeerMessage::Level { number, level: 3 }, &[2, 1, 30, 3]),
+        (PeerMessage::Renew { number, sessions }, &[2, 2, 30, 1, 5]),
+        (renewed, &[2, 3, 30, 1, 5, 9]),
+        (gap, &[2, 4, 1, 2]),
+        (PeerMessage::LongRequest, &[2, 5]),
+    ] {
+        let bytes = envelope(contents);
+        assert_eq!(wire::encode_peer_message(&message), bytes);
+        let bare = codec::encoded(format::MESSAGE, &message);
+        assert!(wire::decode_peer_message(&bare).is_err());
+        assert_eq!(wire::decode_peer_message(&bytes), Ok(message));
+    }
+    for contents in [vec![], vec![2, 90], vec![2, 255], vec![3, 5]] {
+        assert_eq!(
+            wire::decode_peer_message(&envelope(&contents)),
+            Ok(PeerMessage::Unknown(contents.into()))
+        );
+    }
+}
 
+#[test]
+fn an_extended_write_is_stored_as_a_standard_one_with_modifiers() {
+    let (session, epoch, number) = (SessionId(3), Index(4), 5);
+    let standard = wire::encode_log_command(&LogCommand::Write {
+        session,
+        epoch,
+        number,
+        ids: Vec::new(),
+        request: WriteRequest::Op(Op::delete("/a", -1)),
+    });
+    let bytes = [&[2, 1], &standard[1..], &[1, 3, 7]].concat();
+    let extended = LogCommand::ExtendedWrite {
+        session,
+        epoch,
+        number,
+        ids: Vec::new(),
+        operations: Batch::One(Operation::RemoveRecursive {
+            path: "/a".into(),
+            limit: 7,
+        }),
+    };
+    assert_eq!(wire::encode_log_command(&extended), bytes);
+    assert_eq!(wire::decode_log_command(&bytes), Ok(extended));
+}
+
+#[test]
+fn ending_a_session_has_its_own_version() {
     let bytes = [3, 0, 1, 2, 3, 9, 0];
     let command = wire::decode_log_command(&bytes).unwrap();
     assert!(matches!(
@@ -368,7 +429,10 @@ fn a_compressed_backup_opens() {
     let file = Bytes::from_static(include_bytes!("version-2.backup"));
     assert!(file.starts_with(b"OTTERSN2"));
     let mut rebuild = Rebuild::new();
-    for part in otterkeeper::snapshots::file::read(&file).unwrap().parts {
+    for part in otterkeeper_server::storage::snapshots::file::read(&file)
+        .unwrap()
+        .parts
+    {
         rebuild.add(&part).unwrap();
     }
     let machine = rebuild.finish().unwrap();

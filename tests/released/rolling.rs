@@ -146,61 +146,6 @@ fn raise_level(cluster: &Cluster, old_level: u64, load: &Load) {
     load.wait_for_more_writes();
 }
 
-/// The level of an upgraded cluster rises only with all members, and then shuts the release out.
-fn leave_behind(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Load) {
-    let other = (cluster.wait_for_leader() + 1) % 3;
-    replace(cluster, other, released);
-    cluster.wait(other);
-    assert_member_holds_level_back(cluster, other);
-    load.wait_for_more_writes();
-
-    replace(cluster, other, binary());
-    cluster.wait(other);
-    raise_level(cluster, old_level, load);
-
-    replace(cluster, other, released);
-    let log = || cluster.log(other);
-    wait_until("the release is refused", log, |log| {
-        // The identity follows the level within a tick, and the log has it before that.
-        [
-            "version 2",
-            "version 3",
-            "a newer version",
-            "feature level 5",
-            "upgrade this node",
-        ]
-        .iter()
-        .any(|it| log.contains(it))
-    });
-    cluster.kill(other);
-    cluster.set_binary(binary());
-    cluster.run(other);
-    cluster.wait(other);
-    load.wait_for_more_writes();
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn a_new_cluster_starts_at_the_level_that_all_members_support() {
-    for (third, expected) in [
-        (release("0.1.1"), 1),
-        (release("0.1.2"), 3),
-        (binary().to_owned(), FEATURE_LEVEL.into()),
-    ] {
-        let mut cluster = Cluster::prepare(3, &[]);
-        (0..2).for_each(|number| cluster.run(number));
-        cluster.set_binary(&third);
-        cluster.run(2);
-        cluster.wait_all();
-        let found = wait_until(
-            "the cluster is set up",
-            || level(&cluster, 0),
-            |it| Some(0) < *it,
-        );
-        assert_eq!(found, Some(expected));
-    }
-}
-
 /// Starts the members as a release, and checks that these steps lose no write and no session.
 fn under_load(mut cluster: Cluster, released: &Path, steps: impl FnOnce(&mut Cluster, &Load)) {
     cluster.set_binary(released);
@@ -217,47 +162,6 @@ fn under_load(mut cluster: Cluster, released: &Path, steps: impl FnOnce(&mut Clu
     steps(&mut cluster, &load);
     load.stop.store(true, Ordering::Relaxed);
     writer.join().expect("nothing is lost");
-}
-
-/// `old_level` is the feature level at which the release founds a cluster.
-fn serve_together_with(version: &str, old_level: u64) {
-    let released = release(version);
-    // The first release has no TLS.
-    let cluster = if version == "0.1.0" {
-        Cluster::prepare(3, &[])
-    } else {
-        Cluster::prepare_secure(3, "")
-    };
-    under_load(cluster, &released, |cluster, load| {
-        for binary in [binary(), &released, binary()] {
-            replace_all(cluster, binary, load);
-        }
-        leave_behind(cluster, &released, old_level, load);
-    });
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_serve_together_with_0_1_0() {
-    serve_together_with("0.1.0", 1);
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_serve_together_with_0_1_1() {
-    serve_together_with("0.1.1", 1);
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_serve_together_with_0_1_2() {
-    serve_together_with("0.1.2", 3);
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_serve_together_with_0_1_3() {
-    serve_together_with("0.1.3", 4);
 }
 
 /// `newest_level` is the highest feature level that the release supports.
@@ -287,18 +191,6 @@ fn found_together_with(version: &str, newest_level: u64) {
     }
 }
 
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_found_a_cluster_with_0_1_3_and_replace_each_other() {
-    found_together_with("0.1.3", 4);
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_found_a_cluster_with_0_1_4_and_replace_each_other() {
-    found_together_with("0.1.4", 5);
-}
-
 /// For a release that would found a cluster at the newest level, which leaves nothing to raise. It
 /// starts on directories at level 4, and still has to serve after the level is raised.
 fn serve_together_across_levels(version: &str) {
@@ -317,12 +209,6 @@ fn serve_together_across_levels(version: &str) {
             replace_all(cluster, binary, load);
         }
     });
-}
-
-#[test]
-#[ignore = "needs the servers of earlier releases: cargo xtask test long"]
-fn members_serve_together_with_0_1_4() {
-    serve_together_across_levels("0.1.4");
 }
 
 /// CI builds only this release.

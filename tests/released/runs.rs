@@ -13,8 +13,8 @@ use otterkeeper_core::scenario::{
     Lesson, Order, Progress, RunRecord, holds, parse_settings, play, play_line,
 };
 use otterkeeper_core::sim::{EventDetail, Property, Sim, SimEvent};
+use otterkeeper_core::trace::wire::{decode_calls, encode_calls};
 use otterkeeper_core::trace::{TraceStep, replay_calls};
-use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
 use otterkeeper_tests::process::temp_folder;
 
 use super::{path, text, unpack};
@@ -55,8 +55,9 @@ fn traces_are_played_again() {
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_calls(&bytes).expect("it is a trace");
+        // Each version only appends to the bytes of the one before.
         assert!(
-            encode_calls(&trace) == bytes,
+            encode_calls(&trace)[1..].starts_with(&bytes[1..]),
             "{name}: its release wrote other bytes"
         );
         let is_planted = |step: &TraceStep| matches!(step, TraceStep::Boot { config, .. } if config.planted == planted);

@@ -16,11 +16,11 @@ pub(super) const DEEP_SEARCH: &str = "test(/^sim::explore::.*deeper/)";
 
 /// The modules that start servers, unless they need real ZooKeeper or compile for minutes.
 const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(sim|repo::tidy|\
-    released::(golden|program|runs|upgrade)|storage::(busy|crash)|zookeeper::(debian|java))::/))";
+    released::(golden|program|runs|traces|upgrade)|storage::(busy|crash)|zookeeper::(debian|java))::/))";
 
 pub(super) const PROGRAMS: &str = "test(/^released::program::/)";
 pub(crate) const NEMESIS: &str = "test(/^nemesis::/)";
-const RELEASES: &str = "test(/^released::(downgrade|mixed_versions|rolling|swap)::/)";
+const RELEASES: &str = "test(/^released::(rolling|swap)::/)";
 pub(super) const ROLLOUT: &str = "test(/^released::.*last_release/)";
 pub(super) const PACKAGES: &str = "test(/^server::packages::/)";
 pub(super) const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";

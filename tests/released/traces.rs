@@ -1,0 +1,113 @@
+//! A trace stores every input and every planted bug.
+
+use otterkeeper_core::base::id::{ConnId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::config::Flaw;
+use otterkeeper_core::node::{Admin, CloseCause, NodeInput};
+use otterkeeper_core::request::{Batch, Identity, NodeRequest, Operation, Query, Request};
+use otterkeeper_core::sim::swarm::{SeedOptions, simulate_seed};
+use otterkeeper_core::trace::wire::{decode_calls, encode_calls};
+use otterkeeper_core::trace::{CallTrace, TraceStep, replay_calls};
+use otterkeeper_core::wire::message::PeerMessage;
+
+#[test]
+fn a_trace_keeps_a_flaw_that_its_format_has_no_setting_for() {
+    let mut options = SeedOptions::default();
+    (options.events, options.time) = (2_000, Span(0));
+    (options.planted, options.record) = (Some(Flaw::ServesWithoutLease), true);
+    let trace = simulate_seed(1, &options).trace.unwrap();
+    let read = decode_calls(&encode_calls(&trace)).unwrap();
+    let plant = NodeInput::Plant(Flaw::ServesWithoutLease);
+    let plants = |step: &TraceStep| match step {
+        TraceStep::Call { inputs, .. } => inputs.contains(&plant),
+        _ => false,
+    };
+    assert!(read.steps.iter().any(plants));
+    assert_eq!(
+        replay_calls(&read, None).unwrap(),
+        replay_calls(&trace, None).unwrap()
+    );
+}
+
+#[test]
+fn a_trace_keeps_every_input() {
+    let trace = CallTrace::from_iter([TraceStep::Call {
+        node: NodeId(1),
+        now: Time(6),
+        inputs: inputs(),
+        digest: Some(7),
+    }]);
+    assert_eq!(decode_calls(&encode_calls(&trace)), Ok(trace));
+}
+
+fn inputs() -> Vec<NodeInput> {
+    let (node, conn, tag) = (NodeId(1), ConnId(2), 3);
+    let check = Operation::CheckNotExists {
+        path: "/a".into(),
+        version: 4,
+    };
+    let list = Query::FilteredList {
+        path: "/a".into(),
+        watch: false,
+        ephemeral: true,
+    };
+    let request = Request::SetWatches(Default::default());
+    vec![
+        NodeInput::Peer {
+            from: node,
+            message: PeerMessage::Gap {
+                stream: 4,
+                taken: 5,
+            },
+        },
+        NodeInput::PeerLost { peer: node },
+        NodeInput::ClientOpened {
+            conn,
+            address: "here".into(),
+        },
+        NodeInput::ClientIdentified {
+            conn,
+            identity: Identity {
+                scheme: "sasl".into(),
+                id: "ann".into(),
+            },
+        },
+        NodeInput::client(conn, tag, Request::Ping),
+        NodeInput::client(conn, tag, NodeRequest::Write(Batch::Multi(vec![check]))),
+        NodeInput::client(conn, tag, NodeRequest::Read(Batch::One(list))),
+        NodeInput::ClientGone { conn },
+        NodeInput::Touched { conns: vec![conn] },
+        NodeInput::Written(WriteId(4)),
+        NodeInput::Saved(SaveId(5)),
+        NodeInput::Admin {
+            tag,
+            wish: Admin::Campaign,
+        },
+        NodeInput::ReadyReply {
+            conn,
+            tag,
+            reply: "no".into(),
+            close: Some(CloseCause::Refused),
+        },
+        NodeInput::Identified {
+            question: 4,
+            replica: Some(ReplicaId(5)),
+        },
+        NodeInput::Room { is_left: true },
+        NodeInput::FoundingLevel(2),
+        NodeInput::RaiseLevel { tag, level: 2 },
+        NodeInput::WrongClocks(vec![(node, -4)]),
+        NodeInput::ZooKeeperClient(conn),
+        NodeInput::ProbeLeader,
+        NodeInput::Plant(Flaw::NoTurns),
+        NodeInput::DeferRepliesFrom(300),
+        NodeInput::LongRequest,
+        NodeInput::Provisional(true),
+        NodeInput::client(conn, tag, NodeRequest::Resume { request, seen: 3 }),
+        NodeInput::EndSession {
+            tag,
+            session: SessionId(4),
+            at_once: true,
+        },
+    ]
+}
