@@ -8,6 +8,8 @@ mod console;
 mod coordination;
 mod data;
 mod help;
+#[cfg(target_os = "linux")]
+pub mod huge_pages;
 mod migration;
 mod remote;
 mod session_command;

@@ -10,7 +10,7 @@ mod allocator;
 #[cfg(target_os = "linux")]
 #[used]
 #[unsafe(link_section = ".init_array.00100")]
-static NO_HUGE_PAGES: extern "C" fn() = otterkeeper::internal::huge_pages::disable;
+static NO_HUGE_PAGES: extern "C" fn() = otterkeeper::cli::huge_pages::disable;
 
 fn main() -> ExitCode {
     #[cfg(feature = "mimalloc")]

@@ -19,11 +19,11 @@ use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::request::{Acl, Batch, Op, Operation, Reply, Response};
-use otterkeeper_core::service::command::{LogCommand, Origin, WriteRequest};
-use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
+use otterkeeper_node::service::command::{LogCommand, Origin, WriteRequest};
+use otterkeeper_node::service::machine::Machine;
 use otterkeeper_tests::counting::peak_bytes;
 
 use self::samples::{

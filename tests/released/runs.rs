@@ -5,16 +5,16 @@ use std::path::Path;
 
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId};
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::cluster_view::leader;
 use otterkeeper_core::config::Flaw;
-use otterkeeper_core::flight::recording::Recording;
 use otterkeeper_core::node::{Damage, DiskSpace, NodeInput, PeerReport};
 use otterkeeper_core::scenario::{
     Lesson, Order, Progress, RunRecord, holds, parse_settings, play, play_line,
 };
 use otterkeeper_core::sim::{EventDetail, Property, Sim, SimEvent};
-use otterkeeper_core::trace::wire::{decode_calls, encode_calls};
-use otterkeeper_core::trace::{TraceStep, replay_calls};
+use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
+use otterkeeper_node::trace::{TraceStep, replay_calls};
+use otterkeeper_sim::cluster_view::leader;
+use otterkeeper_sim::playback::recording::Recording;
 use otterkeeper_tests::process::temp_folder;
 
 use super::{path, text, unpack};

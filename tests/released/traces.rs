@@ -6,9 +6,9 @@ use otterkeeper_core::config::Flaw;
 use otterkeeper_core::node::{Admin, CloseCause, NodeInput};
 use otterkeeper_core::request::{Batch, Identity, NodeRequest, Operation, Query, Request};
 use otterkeeper_core::sim::swarm::{SeedOptions, simulate_seed};
-use otterkeeper_core::trace::wire::{decode_calls, encode_calls};
-use otterkeeper_core::trace::{CallTrace, TraceStep, replay_calls};
 use otterkeeper_core::wire::message::PeerMessage;
+use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
+use otterkeeper_node::trace::{CallTrace, TraceStep, replay_calls};
 
 #[test]
 fn a_trace_keeps_a_flaw_that_its_format_has_no_setting_for() {

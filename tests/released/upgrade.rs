@@ -11,14 +11,14 @@ use std::{env, fs};
 use otterkeeper_core::base::id::{Index, LogId, NodeId, SessionId, Term};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::{Boot, Node, NodeOutput};
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::halt::Halt;
 use otterkeeper_core::raft::message::{Entry, Payload, Vote};
 use otterkeeper_core::request::{Acl, CreateMode, Op};
-use otterkeeper_core::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
-use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire;
+use otterkeeper_node::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
+use otterkeeper_node::service::machine::Machine;
 
 const STAMP: u64 = 1_700_000_000_000_000;
 

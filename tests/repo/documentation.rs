@@ -164,7 +164,7 @@ fn the_settings_are_those_of_the_server() {
     let path = root().join("docs/settings.md");
     let page = fs::read_to_string(&path).expect("the page");
     let (before, _) = page.split_once("## ").expect("the page has a table");
-    let current = format!("{before}{}", otterkeeper::config::markdown());
+    let current = format!("{before}{}", otterkeeper_server::settings::markdown());
     if std::env::var_os("OTTERKEEPER_REWRITE").is_some() {
         fs::write(path, current).expect("the page can be written");
     } else {

@@ -11,7 +11,6 @@ mod rule;
 mod boundaries;
 mod cycles;
 mod dependencies;
-mod deprecated;
 mod features;
 mod layers;
 mod portable;

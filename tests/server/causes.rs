@@ -3,17 +3,17 @@
 use std::fs;
 use std::net::TcpStream;
 
-use otterkeeper::files::Dir;
-use otterkeeper::snapshots::Snapshots;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, SessionId, Term};
 use otterkeeper_core::base::time::Time;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::SavePart;
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::SnapshotMeta;
 use otterkeeper_core::request::{Connect, Error, Op, Request};
-use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_core::service::path;
 use otterkeeper_core::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
+use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
+use otterkeeper_server::storage::files::Dir;
+use otterkeeper_server::storage::snapshots::Snapshots;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, WAIT_TIMEOUT, http, otterkeeper, wait_until};
 use serde_json::{Value, json};

@@ -7,11 +7,11 @@ use std::process::Command;
 use std::thread::sleep;
 
 use otterkeeper_core::base::id::{NodeId, Term};
-use otterkeeper_core::cluster_view::{ClusterView, leader};
-use otterkeeper_core::flight::recording::Recording;
 use otterkeeper_core::node::Note;
 use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
 use otterkeeper_core::sim::{EventDetail, SimEvent};
+use otterkeeper_sim::cluster_view::{ClusterView, leader};
+use otterkeeper_sim::playback::recording::Recording;
 use otterkeeper_tests::process::{Cluster, Process, binary, otterkeeper, temp_folder, wait_until};
 
 /// Records of usual messages that a test reads.

@@ -7,7 +7,7 @@ use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use otterkeeper::config::SETTINGS;
+use otterkeeper_server::settings::SETTINGS;
 use otterkeeper_tests::process::{
     Process, Signal, WAIT_TIMEOUT, binary, free_ports, http, readdress, signal, temp_folder,
     wait_until,

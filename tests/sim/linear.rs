@@ -10,8 +10,9 @@ use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::{ScriptError, parse_settings, play_line};
-use otterkeeper_core::sim::linear::{
-    BUDGET, Cell, History, Judgement, Operation, Outcome, Reason, Step, Verdict,
+use otterkeeper_core::sim::judge::Judgement;
+use otterkeeper_core::sim::linearizability::{
+    BUDGET, Cell, History, Operation, Outcome, Reason, Step, Verdict,
 };
 use otterkeeper_core::sim::swarm::{SeedOptions, plan_seed};
 use otterkeeper_core::sim::{ClientId, Sim};

@@ -5,8 +5,8 @@ use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions, plan_seed, simulate_seed};
 use otterkeeper_core::sim::{Sim, digest_of_seed};
-use otterkeeper_core::trace::{Divergence, TraceStep, replay_calls};
-use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
+use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
+use otterkeeper_node::trace::{Divergence, TraceStep, replay_calls};
 
 #[test]
 fn two_runs_of_a_seed_are_equal() {

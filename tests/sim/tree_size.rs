@@ -5,11 +5,11 @@ use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::FEATURE_LEVEL;
-use otterkeeper_core::raft::configuration::Configuration;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::request::{Acl, CreateMode, Op};
-use otterkeeper_core::service::command::{Applied, LogCommand, Origin, WriteRequest};
-use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::Rebuild;
+use otterkeeper_node::service::command::{Applied, LogCommand, Origin, WriteRequest};
+use otterkeeper_node::service::machine::Machine;
 use otterkeeper_tests::counting::{live_bytes, turnover};
 
 mod steps;

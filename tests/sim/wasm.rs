@@ -7,8 +7,8 @@ use std::{env, fs};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::sim::digest_of_seed;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions, simulate_seed};
-use otterkeeper_core::trace::{CallTrace, replay_calls};
-use otterkeeper_core::wire::trace::encode_calls;
+use otterkeeper_node::trace::wire::encode_calls;
+use otterkeeper_node::trace::{CallTrace, replay_calls};
 use otterkeeper_tests::process::temp_folder;
 
 const SEEDS: [u64; 8] = [1, 2, 3, 5, 8, 13, 21, 1 << 40];

@@ -12,18 +12,18 @@ use std::rc::Rc;
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 
-use otterkeeper::driver::{Clock, DiskStatus, Driver, Storage, Transport};
-use otterkeeper::http::{self, Site};
-use otterkeeper::identity::DataDir;
-use otterkeeper::peer::Peers;
-use otterkeeper::zk;
 use otterkeeper_core::base::id::{NodeId, SaveId, WriteId};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::{Boot, Node, Records, SavePart};
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
+use otterkeeper_server::api::http::{self, Site};
+use otterkeeper_server::api::zookeeper;
+use otterkeeper_server::driver::{Clock, DiskStatus, Driver, Storage, Transport};
+use otterkeeper_server::internal::plain_peers;
+use otterkeeper_server::storage::identity::DataDir;
 use otterkeeper_tests::process::{self, metric, temp_folder, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -222,14 +222,21 @@ async fn assemble(
     let data = DataDir::lock(path).expect("a directory of its own");
     let identity = data.identity(id).expect("an identity");
     let site = Rc::new(Site {
-        peers: Peers::new(identity, data, &BTreeMap::new(), false, String::new()),
+        peers: plain_peers(identity, data, &BTreeMap::new()).unwrap(),
         host_names: Vec::new(),
         request_bytes,
-        hub: OnceCell::from(handle.clone()),
+        node: OnceCell::from(handle.clone()),
     });
     spawn_local(http::serve(http, site));
     let (words, conf, users) = Default::default();
-    spawn_local(zk::serve(zk, handle, request_bytes, words, conf, users));
+    spawn_local(zookeeper::serve(
+        zk,
+        handle,
+        request_bytes,
+        words,
+        conf,
+        users,
+    ));
     driver.run().await
 }
 

@@ -13,15 +13,15 @@ use std::thread;
 
 use bytes::Bytes;
 use disk::{Disk, below};
-use otterkeeper::driver::{DiskStatus, Storage as _};
-use otterkeeper::snapshots::Snapshots;
-use otterkeeper::wal::{Recovered, Wal, WalError};
 use otterkeeper_core::base::id::{Index, LogId, NodeId, Term, WriteId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::{Records, SavePart};
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::{Entry, Payload, SnapshotMeta, Vote};
+use otterkeeper_server::driver::{DiskStatus, Storage as _};
+use otterkeeper_server::storage::snapshots::Snapshots;
+use otterkeeper_server::storage::wal::{Recovered, Wal, WalError};
 
 /// Small segments, so that they are changed and reused all the time.
 const SEGMENT_BYTES: u64 = 8 << 10;
@@ -411,7 +411,7 @@ fn damage_is_refused_or_does_no_harm() {
 
 #[test]
 fn trap_17_a_missing_segment_is_noticed() {
-    use otterkeeper::files::Files;
+    use otterkeeper_server::storage::files::Files;
     let mut noticed = 0;
     for seed in 0..100 {
         let mut member = Member::new(seed);
@@ -519,7 +519,7 @@ fn the_log_waits_for_room() {
 /// Segments have one length, so a shorter one has lost its end, whatever its beginning says.
 #[test]
 fn a_shortened_segment_is_refused() {
-    use otterkeeper::files::{File, Files};
+    use otterkeeper_server::storage::files::{File, Files};
     for (length, segment) in [(0, 1), (1_024, 1), (SEGMENT_BYTES - 512, 1), (512, 2)] {
         let files = Disk::default();
         let (mut wal, _) = Wal::open(files.clone(), SALT, SEGMENT_BYTES).unwrap();
@@ -545,12 +545,13 @@ fn a_shortened_segment_is_refused() {
 /// tried again, none is reported, and the driver is told to stop.
 #[test]
 fn a_failed_sync_is_terminal() {
-    use otterkeeper::files::Files;
+    use otterkeeper_server::storage::files::Files;
     let (files, mut rng) = (Disk::default(), Rng::new(1));
     let (wal, _) = Wal::open(files.clone(), SALT, SEGMENT_BYTES).unwrap();
     let snapshots = Snapshots::open(Disk::default(), None).unwrap();
     let signals = Arc::new(DiskStatus::default());
-    let mut threads = otterkeeper::disk::Disk::start(wal, snapshots, &signals).unwrap();
+    let mut threads =
+        otterkeeper_server::driver::disk::Disk::start(wal, snapshots, &signals).unwrap();
     let mut write = |number: u64| {
         let entries = vec![entry(&mut rng, Term(1), Index(number))];
         threads.write(WriteId(number), synced(entries));
@@ -625,7 +626,7 @@ fn replay_redoes_truncations() {
 
 #[test]
 fn a_segment_grows_for_a_long_entry_and_is_not_reused() {
-    use otterkeeper::files::{File as _, Files as _};
+    use otterkeeper_server::storage::files::{File as _, Files as _};
     let (files, mut rng) = (Disk::default(), Rng::new(1));
     let reopen = || Wal::open(files.clone(), SALT, SEGMENT_BYTES).unwrap();
     let longest = || {
@@ -656,7 +657,7 @@ fn a_segment_grows_for_a_long_entry_and_is_not_reused() {
 
 /// Names of the segment files, oldest first.
 fn segments(disk: &Disk) -> Vec<String> {
-    let mut names = otterkeeper::files::Files::list(disk).unwrap();
+    let mut names = otterkeeper_server::storage::files::Files::list(disk).unwrap();
     names.retain(|name| name.ends_with(".wal"));
     names
 }
@@ -691,7 +692,7 @@ fn client_data_cannot_pass_for_a_group() {
         ..Records::default()
     }])
     .unwrap();
-    use otterkeeper::files::{File, Files};
+    use otterkeeper_server::storage::files::{File, Files};
     let forged = source
         .open("0000000000000001.wal")
         .unwrap()
@@ -729,7 +730,7 @@ fn client_data_cannot_pass_for_a_group() {
 /// second one must not be taken for the torn tail of another crash.
 #[test]
 fn a_torn_tail_is_told_once() {
-    use otterkeeper::files::{File, Files};
+    use otterkeeper_server::storage::files::{File, Files};
     let disk = Disk::default();
     let entry = |index| {
         let id = id(1, index);
@@ -772,7 +773,7 @@ fn a_torn_tail_is_told_once() {
 /// them, and what they should have removed must not come back after its writes.
 #[test]
 fn a_torn_tail_stays_away_after_a_failed_recovery() {
-    use otterkeeper::files::{File, Files};
+    use otterkeeper_server::storage::files::{File, Files};
     let disk = Disk::default();
     let write = |index| {
         let (stamp, payload) = (Time(index), Payload::Noop);

@@ -8,30 +8,4 @@ pub mod map;
 pub(crate) mod prefix;
 pub(crate) mod varint;
 
-/// See [`otterkeeper_protocol::base::hash`].
-pub mod hash {
-    pub(crate) use otterkeeper_protocol::base::hash::of_two;
-    pub use otterkeeper_protocol::base::hash::{of_bytes, of_words};
-}
-
-/// See [`otterkeeper_protocol::base::id`].
-pub mod id {
-    pub use otterkeeper_protocol::base::id::{
-        ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, Term, WriteId,
-    };
-}
-
-/// See [`otterkeeper_protocol::base::rng`].
-pub mod rng {
-    pub use otterkeeper_protocol::base::rng::Rng;
-}
-
-/// See [`otterkeeper_protocol::base::time`].
-pub mod time {
-    pub use otterkeeper_protocol::base::time::{Span, Time};
-}
-
-#[doc(hidden)]
-pub mod words {
-    pub use otterkeeper_protocol::base::words::{quoted, split};
-}
+pub use otterkeeper_protocol::base::{hash, id, rng, time, words};

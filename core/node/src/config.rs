@@ -13,9 +13,6 @@ mod flaw;
 
 pub use self::flaw::Flaw;
 
-#[allow(deprecated)]
-pub use crate::compat::config::{Bug, Config};
-
 /// Upper bound of terms, indexes, timestamps and rounds. A message with a higher number comes from a faulty
 /// peer and is dropped, so that counting up never overflows and every zxid fits into Java's `long`.
 pub const MAX_COUNTER: u64 = 1 << 62;

@@ -4,16 +4,14 @@
 //! `otterkeeper-core` opens with [the driver's duties](../otterkeeper_core/index.html#the-drivers-duties)
 //! and a complete example.
 //!
-//! The stable items of `otterkeeper-protocol` are re-exported under the same paths.
+//! The modules of `otterkeeper-protocol` are re-exported under the same paths.
 
 #![no_std]
 #![warn(missing_docs)]
 
 extern crate alloc;
 
-mod reexports;
-
-pub use self::reexports::{client, recipe, request};
+pub use otterkeeper_protocol::{client, recipe, request};
 
 // The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table
 // in `tests/repo/tidy/layers.rs`.
@@ -52,7 +50,5 @@ pub mod lifecycle;
 pub mod flight;
 pub mod trace;
 
-#[doc(hidden)]
-pub mod compat;
 #[doc(hidden)]
 pub mod internal;

@@ -44,7 +44,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use self::admission::Connected;
-pub use self::changes::{ChangeCheck, check_quorum};
+pub use self::changes::ChangeCheck;
 use self::clones::Twin;
 use self::contacts::Contacts;
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};

@@ -49,9 +49,6 @@ pub use crate::raft::view::{PeerState, PeerView, WithheldView};
 pub use crate::request::CloseReason;
 pub use crate::service::command::Reconfigure;
 
-#[allow(deprecated)]
-pub use crate::compat::io::{Input, Notice, Output};
-
 use self::admin::PendingAdmin;
 use self::clients::Clients;
 use self::consistency_check::ConsistencyCheck;
@@ -72,7 +69,6 @@ use self::transfers::Transfers;
 use crate::base::id::{ConnId, Index, LogId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
-use crate::compat::ConfigMemo;
 use crate::config::Flaw;
 use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::raft::halt::REPLACE_MEMBER;
@@ -112,7 +108,6 @@ pub struct Node {
     applies_later: bool,
     /// The last entry that this member has announced as slow to apply.
     announced: Index,
-    pub(crate) compat: ConfigMemo,
 }
 
 impl Node {
@@ -189,7 +184,6 @@ impl Node {
             spare_path: String::new(),
             applies_later: false,
             announced: Index(0),
-            compat: ConfigMemo::default(),
             replica: Replica {
                 now,
                 raft,

@@ -11,10 +11,4 @@ pub mod tree;
 pub mod watch;
 pub(crate) mod znode_write;
 
-/// See [`otterkeeper_protocol::service::path`].
-pub mod path {
-    pub use otterkeeper_protocol::service::path::{
-        CONFIG, InvalidPath, MIRROR, QUOTA, ZOOKEEPER, check, depth, is_plausible, is_system,
-        is_valid, name, parent, prefix,
-    };
-}
+pub use otterkeeper_protocol::service::path;

@@ -16,12 +16,6 @@ use crate::base::time::Time;
 use crate::config::NodeConfig;
 use crate::node::{Boot, Node, NodeInput, NodeOutput};
 
-#[allow(deprecated)]
-pub use crate::compat::{
-    config::with_bug,
-    trace::{Step, Trace, replay},
-};
-
 /// The number of calls of one node between two recorded digests.
 pub const DIGEST_EVERY: u64 = 64;
 

@@ -23,38 +23,13 @@ pub use node::{
     apply_entry, decode_configuration, decode_entry, decode_meta, decode_vote,
     encode_configuration, encode_entry, encode_meta, encode_vote,
 };
-pub use otterkeeper_protocol::wire::WireError;
+pub use otterkeeper_protocol::wire::{WireError, client, codec, format};
 pub use peer::{decode_peer_message, decode_peer_message_shared, encode_peer_message};
 pub use snapshot::Rebuild;
 
-#[allow(deprecated)]
-pub use crate::compat::{
-    command::{decode_command, decode_directive, encode_command, encode_directive},
-    message::{decode_message, decode_message_shared, encode_message},
-};
 pub(crate) use znode_write::*;
 
 use crate::base::varint;
-
-/// See [`otterkeeper_protocol::wire::client`].
-pub mod client {
-    pub use otterkeeper_protocol::wire::client::{
-        ClientFrame, ServerFrame, decode_client, decode_server, encode_client, encode_server,
-    };
-}
-
-#[doc(hidden)]
-pub mod codec {
-    pub use otterkeeper_protocol::wire::codec::{append, body, decoded, encode, encoded};
-}
-
-/// See [`otterkeeper_protocol::wire::format`].
-pub mod format {
-    pub use otterkeeper_protocol::wire::format::{
-        CLIENT, COMMAND, DIRECTIVE, FLIGHT, Format, INTERVENTION, LOG, MESSAGE, SNAPSHOT,
-        SNAPSHOT_OF_LEVEL_3, TRACE, WireError,
-    };
-}
 
 /// Appends up to three numbers, as postcard writes them.
 fn put<const N: usize>(all: [u64; N], out: &mut impl BufMut) {

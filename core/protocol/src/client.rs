@@ -42,7 +42,7 @@ mod tests;
 mod throttled;
 mod watches;
 
-/// What only Otterkeeper's own crates need. This module is unstable: any release may change it.
+/// What only Otterkeeper's own crates need.
 #[doc(hidden)]
 pub mod internal {
     pub use super::parts::{Assembler, EMPTY_PART, PART_BYTES, split};
@@ -161,15 +161,10 @@ pub struct Client {
     last_number: u64,
     watches: Watches,
     /// Whether persistent watches carry over into the next session.
-    pub(crate) keeps_watches: bool,
-    pub(crate) data_loss: DataLoss,
+    keeps_watches: bool,
+    data_loss: DataLoss,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
-    /// A planted flaw: the client sends more writes than its session keeps replies.
-    pub(crate) has_no_window: bool,
-    /// A planted flaw, which only the simulator sets.
-    #[doc(hidden)]
-    pub suspends_late: bool,
 }
 
 impl Client {
@@ -219,8 +214,6 @@ impl Client {
             keeps_watches: false,
             data_loss: DataLoss::default(),
             proofs: Vec::new(),
-            has_no_window: false,
-            suspends_late: false,
         }
     }
 
@@ -255,7 +248,8 @@ impl Client {
     /// When a holder must have stopped. Its session lasts at least a sixth of the timeout longer
     /// than it is certain, of which this leaves a part for clock drift and scheduling.
     // See docs/design-rules.md#session-leases.
-    pub(crate) fn stop_by(&self) -> Time {
+    #[must_use]
+    pub fn stop_by(&self) -> Time {
         self.certain_until() + Span(self.timeout.0 / 8)
     }
 
@@ -315,9 +309,15 @@ impl Client {
         self.watches.hears(event)
     }
 
+    /// Makes persistent watches resume after an expired session, as they do after a reconnect.
+    pub const fn keep_watches(&mut self) {
+        self.keeps_watches = true;
+    }
+
     /// Whether a watch other than a recipe's persistent one matches an event that is yet to be
     /// handled.
-    pub(crate) fn is_for_application(&self, event: &WatchEvent) -> bool {
+    #[must_use]
+    pub fn is_for_application(&self, event: &WatchEvent) -> bool {
         self.watches.is_for_application(event)
     }
 

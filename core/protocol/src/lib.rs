@@ -25,5 +25,3 @@ pub mod recipe;
 
 #[doc(hidden)]
 pub mod internal;
-
-mod compat;

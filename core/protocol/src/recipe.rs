@@ -44,6 +44,3 @@ pub use self::parents::Parents;
 pub use self::runner::{Protection, Runner, RunnerOutput};
 pub use self::set::{RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet};
 pub use self::steps::{Out, Recipe, RecipeStatus};
-
-#[allow(deprecated)]
-pub use crate::compat::recipe::{Any, Standing, Told, Trade, Wanted, Wish};

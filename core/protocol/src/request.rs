@@ -25,12 +25,6 @@ pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Su
 pub use operation::{Batch, NodeRequest, Operation, Query};
 pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
 
-#[allow(deprecated)]
-pub use crate::compat::extension::{Extended, Extension};
-
-#[allow(deprecated)]
-pub use crate::compat::request::{Deed, Done, Fate, Hangup};
-
 /// A request on a client connection. The first request on each connection is `Connect`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Request {

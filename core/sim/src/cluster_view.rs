@@ -286,8 +286,6 @@ pub trait ClusterView {
     fn counterexamples(&self) -> &[Counterexample] {
         &[]
     }
-
-    crate::compat::cluster_view_methods!(provided);
 }
 
 /// The running leader of the highest term.
@@ -439,8 +437,6 @@ impl ClusterView for Sim {
     fn counterexamples(&self) -> &[Counterexample] {
         self.counterexamples()
     }
-
-    crate::compat::cluster_view_methods!(for Sim);
 }
 
 #[cfg(test)]

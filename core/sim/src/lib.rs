@@ -1,16 +1,14 @@
 //! Otterkeeper's simulator: whole clusters in virtual time, the scripts that they play, and the playback of recordings
 //! from real servers. Start at [`sim::Sim`].
 //!
-//! The stable items of `otterkeeper-node` are re-exported under the same paths.
+//! The modules of `otterkeeper-node` are re-exported under the same paths.
 
 #![no_std]
 #![warn(missing_docs)]
 
 extern crate alloc;
 
-mod reexports;
-
-pub use self::reexports::{
+pub use otterkeeper_node::{
     base, client, config, flight, flow, members, node, raft, recipe, request, service, trace, wire,
 };
 
@@ -26,5 +24,3 @@ pub mod scenario;
 
 // Flight recordings, shown like a simulated cluster.
 pub mod playback;
-
-mod compat;

@@ -39,6 +39,3 @@ pub use self::play::{ScriptError, play, play_line};
 pub use self::record::RunRecord;
 pub use self::search::{Search, Wanted};
 pub use self::shrink::Shrink;
-
-#[allow(deprecated)]
-pub use crate::compat::scripts::{Case, Record, interventions, set_up};

@@ -45,13 +45,6 @@ pub use self::workload::store::Store;
 pub use self::world::clock::DRIFT_PER_MILLE;
 pub use self::world::fault::Fault;
 
-#[allow(deprecated)]
-pub use crate::compat::{
-    events::{Cargo, Event, Flight, Intervention, SimEventKind, TimedIntervention},
-    properties::{Breach, Guarantee, Invariant, Violation},
-    runs::SimConfig,
-};
-
 use litemap::LiteMap;
 use otterkeeper_node::internal::InputKinds;
 
@@ -72,7 +65,6 @@ use self::world::net::Net;
 use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::compat::SimMemo;
 use crate::config::{Flaw, LEASE_LEVEL};
 use crate::node::{NodeOutput, View};
 use crate::raft::note::Role;
@@ -116,7 +108,6 @@ pub struct Sim {
     interventions: CowVec<TimedAction>,
     trace: CowVec<TraceStep>,
     violations: Vec<Counterexample>,
-    pub(crate) compat: SimMemo,
     /// What is judged of the clients' calls. The next search is due when this many calls wait for one.
     judge: Arc<Judge>,
     judge_at: u64,
@@ -205,7 +196,6 @@ impl Sim {
             interventions: CowVec::new(0),
             trace: CowVec::new(0),
             violations: Vec::new(),
-            compat: SimMemo::default(),
             judge: Arc::new(Judge::default()),
             judge_at: 0,
             out: Vec::new(),
@@ -668,7 +658,6 @@ impl Sim {
         if self.violates(property) {
             return;
         }
-        self.compat.clear();
         let violation = Counterexample {
             property,
             event: self.events,

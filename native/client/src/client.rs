@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::dial::NoConnection;
 use crate::error::{CLOSED, ClientError, ConnectError, UNEXPECTED, culprit, why};
 use crate::events::Events;
+use crate::lease::Lease;
 use crate::options::ConnectOptions;
 use crate::task::{Asker, Attachment, Order, Setback, Task, Trial};
 
@@ -91,6 +92,7 @@ impl Client {
             read_only: options.read_only,
             // The task limits plain calls. A recipe whose call is refused would stall.
             calls: u32::MAX,
+            detect_data_loss: true,
             ..ClientConfig::new(u32::try_from(servers.len()).unwrap_or(u32::MAX))
         };
         let attachment = Arc::clone(&client.attachment);
@@ -117,7 +119,7 @@ impl Client {
     /// with `error`. For example, `QuotaExceeded` can mean a hard quota, a full disk, or too many watches or ephemeral
     /// znodes.
     ///
-    /// Returns `None` if the error has only one possible cause, or if the server is older than 0.1.2.
+    /// Returns `None` if the error has only one possible cause.
     #[must_use]
     pub fn cause(&self, error: Error) -> Option<String> {
         let (refused, cause) = self.attachment().refusal.clone()?;
@@ -130,6 +132,20 @@ impl Client {
         self.attachment().disconnect.clone()
     }
 
+    /// Makes persistent watches resume after an expired session, as they do after a reconnect.
+    #[doc(hidden)]
+    pub fn keep_watches(&self) {
+        // A closed client has no watches.
+        let _ = self.orders.send(Order::KeepWatches);
+    }
+
+    /// The lease of the current session.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lease(&self) -> Lease {
+        self.attachment().lease.clone()
+    }
+
     pub(crate) fn attachment(&self) -> MutexGuard<'_, Attachment> {
         // No code panics while it holds the lock.
         self.attachment
@@ -138,7 +154,9 @@ impl Client {
     }
 
     /// The error that says why the client is closed.
-    pub(crate) fn closed(&self) -> ClientError {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn closed(&self) -> ClientError {
         self.attachment().failure.map_or(CLOSED, ClientError::Lost)
     }
 

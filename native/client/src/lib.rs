@@ -69,7 +69,6 @@
 
 mod access;
 mod client;
-mod compat;
 mod dial;
 mod error;
 mod events;
@@ -83,7 +82,6 @@ mod observers;
 mod options;
 mod platform;
 mod queue;
-mod reexports;
 mod running;
 mod service;
 mod settings;
@@ -100,6 +98,7 @@ pub use otterkeeper_protocol::recipe::settings::{Settings, Update, Written};
 pub use otterkeeper_protocol::request::{
     Acl, CloseReason, CreateMode, Error, EventKind, Reply, Request, Stat, WatchEvent, WatchMode,
 };
+pub use otterkeeper_protocol::{recipe, request};
 
 pub use self::client::Client;
 pub use self::dial::Tls;
@@ -121,12 +120,8 @@ pub use self::options::ConnectOptions;
 #[doc(hidden)]
 pub use self::platform::steady_time;
 pub use self::queue::EntryGuard;
-pub use self::reexports::{recipe, request};
 pub use self::running::{Running, unique};
 pub use self::service::{Registration, ServiceEvent, ServiceWatch};
 pub use self::settings::SettingsReader;
 pub use self::transaction::Transaction;
 pub use self::work::{Job, WorkOptions};
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::compat::{Options, ServiceSeen, Watch};

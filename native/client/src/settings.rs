@@ -2,7 +2,6 @@
 
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use otterkeeper_protocol::internal::{is_in_doubt, refusal};
 use otterkeeper_protocol::recipe::settings::{
     Reader, Settings, SettingsEvent, Update, Writer, Written,
 };
@@ -46,10 +45,10 @@ impl Client {
         let mut writer = self.start(Writer::new(path, unique()));
         writer.send(|writer, out| writer.update(update, out));
         let written = match writer.next().await {
-            Err(_) if is_in_doubt(writer.recipe()) => Written::Unknown,
+            Err(_) if writer.recipe().is_in_doubt() => Written::Unknown,
             written => written?,
         };
-        match (written, refusal(writer.recipe())) {
+        match (written, writer.recipe().refusal()) {
             (_, Some(cause)) => Err(self.bad_arguments(path, cause)),
             (Written::Failed(error), _) => Err(ClientError::Refused(error, path.into())),
             (written, _) => Ok(written),

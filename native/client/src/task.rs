@@ -11,9 +11,7 @@ use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::{expect_slow_replies, part_arrived};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::{
-    Routes, call_for_recipe, detect_data_loss, failure, is_for_application, keep_watches, stop_by,
-};
+use otterkeeper_protocol::internal::Routes;
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_protocol::wire::client::ServerFrame;
@@ -130,7 +128,6 @@ impl Task {
     ) -> Self {
         let (arrivals_sender, arrivals) = mpsc::channel(ARRIVALS);
         let mut core = Client::new(config, seed(), Time(0));
-        detect_data_loss(&mut core);
         expect_slow_replies(&mut core);
         Self {
             core,
@@ -213,7 +210,7 @@ impl Task {
                     self.input(Input::Call { id, request });
                 } else {
                     let (now, mut out) = (self.now(), Vec::new());
-                    call_for_recipe(&mut self.core, now, id, request, &mut out);
+                    self.core.call_for_recipe(now, id, request, &mut out);
                     self.carry_out(out, false);
                 }
             }
@@ -234,7 +231,7 @@ impl Task {
                 self.routes.remove(id);
                 self.recipes.remove(&id);
             }
-            Order::KeepWatches => keep_watches(&mut self.core),
+            Order::KeepWatches => self.core.keep_watches(),
             Order::Stop => self.input(Input::Stop),
         }
     }
@@ -309,7 +306,7 @@ impl Task {
 
     fn input(&mut self, input: Input) {
         let is_for_recipes =
-            matches!(&input, Input::Watch { event, .. } if !is_for_application(&self.core, event));
+            matches!(&input, Input::Watch { event, .. } if !self.core.is_for_application(event));
         let mut out = Vec::new();
         self.core.handle(self.now(), input, &mut out);
         self.carry_out(out, is_for_recipes);
@@ -318,7 +315,7 @@ impl Task {
     /// `is_for_recipes` keeps a watch event from the listeners.
     fn carry_out(&mut self, out: Vec<Output>, is_for_recipes: bool) {
         self.update_lease();
-        if let Some(why) = failure(&self.core) {
+        if let Some(why) = self.core.failure() {
             self.lock_attachment().failure = Some(why);
         }
         for output in out {
@@ -347,7 +344,7 @@ impl Task {
             core::mem::take(&mut self.lease).end();
             self.lock_attachment().lease = self.lease.clone();
         }
-        let (certain_until, stop_by) = (self.core.certain_until(), stop_by(&self.core));
+        let (certain_until, stop_by) = (self.core.certain_until(), self.core.stop_by());
         self.lease
             .renew(self.start + certain_until.0, self.start + stop_by.0);
     }

@@ -32,7 +32,6 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::internal::disconnected;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note, SnapshotStage};
 use otterkeeper_node::raft::message::Message as RaftMessage;
@@ -46,9 +45,6 @@ pub use self::handle::{Counters, NodeHandle, TooMany};
 pub use self::limits::ClientLimits;
 pub use self::traits::{ClientSink, PeerProbe, Storage, Transport};
 pub use crate::os::clock::Clock;
-
-#[allow(deprecated)]
-pub use crate::compat::{Hub, Network, Scout, Signals};
 
 pub(crate) use self::account::{Account, describe_eviction};
 pub(crate) use self::handle::Reading;
@@ -183,7 +179,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             self.time_commits();
             self.log_role();
             self.handle
-                .with_view(|view| self.disconnections.follow(disconnected(view)));
+                .with_view(|view| self.disconnections.follow(view.disconnected()));
             self.configure_network();
         }
     }

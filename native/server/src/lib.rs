@@ -1,14 +1,13 @@
 //! The Otterkeeper server: it runs one node of the core with real clocks, disks and sockets.
 //!
-//! This package serves the `otterkeeper` package, which re-exports the parts that are stable. Programs that talk to a
-//! cluster need only `otterkeeper-client`.
+//! This package serves only the `otterkeeper` binary, and its API changes freely. Programs that
+//! talk to a cluster need `otterkeeper-client`.
 // docs/architecture.md#modules describes the modules, and which may use which.
 
 // These macros panic if the stream is closed or full.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod api;
-mod compat;
 pub mod driver;
 #[doc(hidden)]
 pub mod internal;

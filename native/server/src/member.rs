@@ -191,7 +191,7 @@ async fn serve(
         peers: peers.clone(),
         host_names: server.host_names.clone(),
         request_bytes: server.node.request_bytes,
-        hub: OnceCell::new(),
+        node: OnceCell::new(),
     });
     let monitor = Monitor::default();
     let (at, shown) = (Rc::clone(&endpoint), (Rc::clone(&site), monitor.clone()));
@@ -238,7 +238,7 @@ async fn serve(
     spawn_local(http::config_acl::repair(node.clone()));
     node.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
-    let _ = site.hub.set(node.clone());
+    let _ = site.node.set(node.clone());
     let conf = listed_settings(&server, zookeeper.first());
     let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(
@@ -286,7 +286,7 @@ fn open_directory(
     let importer = start.into_importer();
     let store = importer.is_none().then_some(store);
     Ok((
-        Peers::of(started, data, Rc::clone(&ports.endpoint), importer),
+        Peers::new(started, data, Rc::clone(&ports.endpoint), importer),
         store,
     ))
 }

@@ -8,8 +8,6 @@ mod health;
 mod relocation;
 mod symptoms;
 
-use otterkeeper_node::lifecycle;
-use otterkeeper_node::members::Configuration;
 use tokio::task::spawn_local;
 
 pub(crate) use self::applicants::{advice_on, applicants, successor_of};
@@ -28,10 +26,4 @@ pub(crate) fn watch_over(peers: &Peers, node: &NodeHandle) {
     {
         spawn_local(growth::advise_on_growth(peers.clone(), node.clone()));
     }
-}
-
-/// Checks that this member reaches a majority of the voters in `target`.
-pub(crate) fn check_quorum(peers: &Peers, target: &Configuration) -> Result<(), String> {
-    let reaches = |id| id == peers.own_id() || peers.is_connected(id);
-    lifecycle::check_quorum(&peers.members(), target, reaches)
 }

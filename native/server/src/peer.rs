@@ -121,7 +121,7 @@ struct Peer {
 
 impl Peers {
     /// The connections of a server that has just started; `dial` opens them.
-    pub(crate) fn of(
+    pub(crate) fn new(
         started: Started,
         data: DataDir,
         endpoint: Rc<Endpoint>,

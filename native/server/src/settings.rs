@@ -40,8 +40,6 @@ pub use self::zookeeper::zoo_cfg::control;
 pub(crate) use self::zookeeper::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
-#[allow(deprecated)]
-pub use crate::compat::Server;
 use otterkeeper_node::service::tree::Tree;
 
 use self::setting::Value;

@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId, Term};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::flight::wire::{MAGIC, Pieces, Records, begin, put_piece, put_record};
-use otterkeeper_core::flight::{Header, Kind, Piece, Progress, Record, Recorder, Standing, What};
 use otterkeeper_core::node::{Note, SnapshotStage};
 use otterkeeper_core::raft::note::{
     Note as RaftNote, PeerState, Role, RoleReason, StreamReason, TransferEnd, TransferStage,
     VoteRefusal,
 };
 use otterkeeper_core::wire::WireError;
+use otterkeeper_node::flight::wire::{MAGIC, Pieces, Records, begin, put_piece, put_record};
+use otterkeeper_node::flight::{Header, Kind, Piece, Progress, Record, Recorder, Standing, What};
 
 use super::samples::{entries, log_id, meta};
 

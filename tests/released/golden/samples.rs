@@ -4,20 +4,20 @@
 use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::raft::configuration::{Change, Configuration, Member, MemberRole};
+use otterkeeper_core::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_core::raft::message::{self as raft, Entry, Payload, SnapshotMeta, Vote};
 use otterkeeper_core::request::{
     self, Acl, ChangeKind, ChangeRecord, CloseReason, Connect, CreateMode, Error, EventKind,
     Explained, Identity, List, Listed, Moment, Once, Op, Read, ReadKind, Reconfig, Reply, Request,
     Response, SessionStatus, SetWatches, Stat, Subject, WatchEvent, WatchKind, WatchMode,
 };
-use otterkeeper_core::service::command::{
+use otterkeeper_core::wire::client::{ClientFrame, ServerFrame};
+use otterkeeper_core::wire::message::PeerMessage;
+use otterkeeper_node::service::command::{
     ExpiredZnode, IdleSession, LogCommand, Mirror, MirroredChange, MirroredZnode, Origin,
     Reconfigure, WriteRequest,
 };
-use otterkeeper_core::service::stored::StoredStat;
-use otterkeeper_core::wire::client::{ClientFrame, ServerFrame};
-use otterkeeper_core::wire::message::PeerMessage;
+use otterkeeper_node::service::stored::StoredStat;
 
 pub(super) fn log_id(term: u64, index: u64) -> LogId {
     LogId {

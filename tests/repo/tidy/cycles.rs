@@ -48,8 +48,6 @@ fn graph<'a>(files: &'a Crate) -> Graph<'a> {
         for (line, path) in &imports.paths {
             if let Some(other) = home(files, path)
                 && !is_below(module, other)
-                // A module re-exports its deprecated items from there.
-                && !is_below(other, "crate::compat")
             {
                 edges.entry(other).or_insert(*line);
             }

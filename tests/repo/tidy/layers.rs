@@ -70,11 +70,8 @@ fn layers(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
     // The root is above all layers. What it defines or re-exports is in no room, so no module may import that.
     let modules = repository.below("core").into_iter();
-    // These only re-export.
-    let modules =
-        modules.filter(|source| source.folder != "core/src" && source.module != "reexports");
-    // Deprecated items belong to every layer. The compiler keeps the others from using them.
-    let modules = modules.filter(|source| !is_below(&source.module, "compat"));
+    // The facade only re-exports.
+    let modules = modules.filter(|source| source.folder != "core/src");
     for source in modules.filter(|source| !source.module.is_empty()) {
         let rooms = ROOMS
             .iter()
@@ -91,7 +88,7 @@ fn layers(repository: &Repository) -> Vec<Complaint> {
             let (first, inner) = path.split_once("::").unwrap_or((&path, &path));
             let is_allowed = allowed
                 .split_whitespace()
-                .chain([*room, "compat"])
+                .chain([*room])
                 .any(|prefix| is_below(inner, prefix));
             if CRATES.contains(&first) && !is_allowed {
                 let text = format!("`{room}` may not import `{inner}`; it may: {allowed}");

@@ -1,4 +1,4 @@
-//! What no file may contain: unfinished work, and the names of one machine.
+//! What no file may contain: unfinished work, deprecated items, and the names of one machine.
 
 use super::lexer::tokens;
 use super::repository::Repository;
@@ -31,6 +31,19 @@ fn unfinished(repository: &Repository) -> Vec<Complaint> {
     found
 }
 
+fn deprecated_items(repository: &Repository) -> Vec<Complaint> {
+    let mut found = Vec::new();
+    for source in &repository.sources {
+        for pair in tokens(&source.code()).windows(2) {
+            if pair[0].text == "[" && pair[1].text == "deprecated" {
+                let text = "delete it instead, and name its replacement in the changelog";
+                found.push(complaint(&source.path, pair[1].line, text));
+            }
+        }
+    }
+    found
+}
+
 fn local_names(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
     // Cargo writes the default registry into its lock files.
@@ -57,6 +70,16 @@ fn names(line: &str, name: &str) -> bool {
 #[test]
 fn sources_are_finished() {
     assert_holds(unfinished);
+}
+
+#[test]
+fn nothing_is_deprecated() {
+    assert_holds(deprecated_items);
+    let trial = Trial {
+        rule: deprecated_items,
+        beside: &[],
+    };
+    trial.catches("src/a.rs", "#[deprecated]\nfn f() {}", 1, "delete it");
 }
 
 #[test]

@@ -3,9 +3,9 @@
 
 use core::cell::RefCell;
 
-use otterkeeper_core::sim::digest_of_seed;
-use otterkeeper_core::trace::replay_calls;
-use otterkeeper_core::wire::trace::decode_calls;
+use otterkeeper_sim::sim::digest_of_seed;
+use otterkeeper_sim::trace::replay_calls;
+use otterkeeper_sim::trace::wire::decode_calls;
 
 thread_local! {
     /// The bytes of the trace that have arrived so far.

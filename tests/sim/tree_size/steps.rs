@@ -8,13 +8,12 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, Index, LogId, NodeId, Term};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::{Admin, NodeInput, NodeOutput, SnapshotImage};
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::{Payload, SnapshotMeta};
 use otterkeeper_core::request::{Op, Request};
-use otterkeeper_core::service::machine::Machine;
-use otterkeeper_node::internal::paces_snapshots;
 use otterkeeper_node::internal::test_cluster::{START, TestCluster, store_with};
+use otterkeeper_node::service::machine::Machine;
 use otterkeeper_tests::counting::turnover;
 
 use super::{DATA, MEMBERS, PART_BYTES, SERVICES, SLICE_BYTES, Service, ZNODES, path};
@@ -143,7 +142,7 @@ impl Pair {
         (0..2_000).for_each(|_| self.turn());
         for at in 0..2 {
             let view = self.cluster.nodes[at].view();
-            assert!(paces_snapshots(view), "the tree does not count as large");
+            assert!(view.paces_snapshots(), "the tree does not count as large");
             let keep = self.cluster.configs[at].keep_entries;
             let kept = self.covered(at).0 + 1 - view.first_index().0;
             assert_eq!(kept, keep, "the log was not cut");

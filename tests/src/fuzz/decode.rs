@@ -4,8 +4,8 @@
 use core::fmt::Debug;
 
 use otterkeeper_core::wire::client::{decode_client, decode_server, encode_client, encode_server};
-use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
 use otterkeeper_core::wire::{self, Rebuild, WireError, json};
+use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
 
 use super::Draw;
 use super::memory::Bound;

@@ -7,17 +7,17 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
-use otterkeeper::files::{File, Files};
-use otterkeeper::snapshots::Snapshots;
-use otterkeeper::wal::Wal;
-use otterkeeper::zk::decode::{hello, packet};
-use otterkeeper::zk::keeper::Dialect;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::raft::configuration::Configuration;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::raft::message::SnapshotMeta;
-use otterkeeper_core::request::{Error, Reply, Request};
+use otterkeeper_core::request::{Error, Reply};
 use otterkeeper_core::wire;
+use otterkeeper_server::api::zookeeper::decode::{hello, packet};
+use otterkeeper_server::api::zookeeper::keeper::Dialect;
+use otterkeeper_server::storage::files::{File, Files};
+use otterkeeper_server::storage::snapshots::Snapshots;
+use otterkeeper_server::storage::wal::Wal;
 
 use super::Draw;
 use super::memory::Bound;
@@ -92,15 +92,7 @@ fn keeper_packet(draw: &mut Draw<'_>) {
     let (zxid, result) = (Index(1), Err(Error::NoNode));
     dialect.reply(&mut Vec::new(), 0, 4, &Reply { zxid, result });
 
-    #[allow(deprecated, reason = "it covers `decode` and the conversion")]
-    let (packet, extensions) = dialect.packet(&frame.into(), 3).expect("it has a header");
-    let operations = match &packet.body {
-        Ok(Request::Multi(ops)) => ops.len(),
-        Ok(Request::MultiRead(reads)) => reads.len(),
-        Ok(_) => 1,
-        Err(_) => return,
-    };
-    assert!([0, operations].contains(&extensions.len()));
+    assert!(dialect.decode(&frame.into(), 3).is_ok(), "it has a header");
 }
 
 /// Appends zeros up to `length`. In a test build, `resize` writes them one at a time.

@@ -4,15 +4,15 @@
 use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use otterkeeper_core::base::time::Time;
+use otterkeeper_core::members::{Configuration, Member, MemberRole};
 use otterkeeper_core::node::View;
-use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
 use otterkeeper_core::raft::message::{Entry, Message as Raft, Payload, SnapshotMeta};
 use otterkeeper_core::request::{
     Acl, Change, CreateMode, Identity, Once, Op, Read, ReadKind, Reconfig,
 };
-use otterkeeper_core::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 use otterkeeper_core::wire;
 use otterkeeper_core::wire::message::PeerMessage;
+use otterkeeper_node::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 
 use super::Draw;
 
@@ -256,8 +256,8 @@ fn origin(draw: &mut Draw<'_>) -> Origin {
     }
 }
 
-pub(super) fn reconfigure(draw: &mut Draw<'_>) -> otterkeeper_core::service::command::Reconfigure {
-    use otterkeeper_core::raft::configuration::Change;
+pub(super) fn reconfigure(draw: &mut Draw<'_>) -> otterkeeper_node::service::command::Reconfigure {
+    use otterkeeper_core::members::Change;
     let members = (0..draw.below(3)).map(|_| member(draw)).collect();
     let change = match draw.is_one_in(2) {
         true => Change::Replace(members),
@@ -267,7 +267,7 @@ pub(super) fn reconfigure(draw: &mut Draw<'_>) -> otterkeeper_core::service::com
         },
     };
     let version = draw.is_one_in(4).then(|| Index(draw.number()));
-    otterkeeper_core::service::command::Reconfigure { version, change }
+    otterkeeper_node::service::command::Reconfigure { version, change }
 }
 
 /// A change of the members in a client's form.

@@ -5,8 +5,8 @@ use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
-use otterkeeper::zk::keeper::Dialect;
 use otterkeeper_core::wire::{client, json};
+use otterkeeper_server::api::zookeeper::keeper::Dialect;
 use otterkeeper_server::internal;
 
 use super::memory::Bound;

@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId, Term};
 use otterkeeper_core::base::time::{Span, Time};
 use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::{Admin, CloseReason, Node, NodeInput, NodeOutput};
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::{Message as Raft, Payload, SnapshotMeta, Vote};
 use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::request::{Connect, Password, Request, Response};
-use otterkeeper_core::service::command::Mirror;
-use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, client::decode_client};
+use otterkeeper_node::service::command::Mirror;
+use otterkeeper_node::service::machine::Machine;
 
 use super::Draw;
 use super::message::{identity, log_id, message, op, path, read, reconfig, reconfigure};

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use otterkeeper::files::{File, Files};
 use otterkeeper_core::base::rng::Rng;
+use otterkeeper_server::storage::files::{File, Files};
 
 const SECTOR: usize = 512;
 

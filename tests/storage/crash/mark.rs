@@ -1,10 +1,10 @@
 //! The mark beside the log's segments: a log that lost its end is refused, and the mark itself never stops a start.
 //! The crashes of the parent module show that it raises no false alarm.
 
-use otterkeeper::files::{File, Files};
-use otterkeeper::wal::{Wal, WalError};
 use otterkeeper_core::base::id::{Index, Term};
 use otterkeeper_core::base::rng::Rng;
+use otterkeeper_server::storage::files::{File, Files};
+use otterkeeper_server::storage::wal::{Wal, WalError};
 
 use super::disk::{Disk, below};
 use super::{Member, Run, SALT, SEGMENT_BYTES, entry, segments, synced};

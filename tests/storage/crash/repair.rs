@@ -3,7 +3,7 @@
 
 use std::io::{self, Cursor, Read};
 
-use otterkeeper::files::{File, Files};
+use otterkeeper_server::storage::files::{File, Files};
 use otterkeeper_server::storage::scrub::{Extent, abandon_segment};
 
 use super::*;

@@ -4,15 +4,15 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::EXTENSIONS_LEVEL;
+use otterkeeper_core::members::Configuration;
 use otterkeeper_core::node::NodeInput;
-use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::request::{
     Acl, Batch, CreateMode, Error, NodeRequest, Op, Operation, Response,
 };
-use otterkeeper_core::service::command::{Applied, Change, LogCommand, Origin, WriteRequest};
-use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire;
 use otterkeeper_node::internal::test_cluster::TestCluster;
+use otterkeeper_node::service::command::{Applied, Change, LogCommand, Origin, WriteRequest};
+use otterkeeper_node::service::machine::Machine;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 

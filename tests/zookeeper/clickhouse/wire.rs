@@ -1,10 +1,10 @@
 //! The extensions' bytes, as ClickHouse's client writes and reads them.
 
 use bytes::{Buf, Bytes};
-use otterkeeper::zk::keeper::Dialect;
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::request::{Error, Reply};
 use otterkeeper_rig::wire::{Wire, is_event};
+use otterkeeper_server::api::zookeeper::keeper::Dialect;
 use otterkeeper_tests::process::{Cluster, otterkeeper, temp_folder, wait_until};
 
 const EXTENSIONS_ON: [&str; 2] = ["--clickhouse-extensions", "true"];

@@ -49,9 +49,6 @@ impl Key<'static> {
 
 /// An item that holds its own key.
 pub trait Item: Clone {
-    /// Has no effect. It remains for programs that were written against 0.1.3.
-    const UNSEEN: usize = 0;
-
     fn key(&self) -> Key<'_>;
 
     /// What this item adds to the sums of its map.

@@ -135,7 +135,7 @@ impl ChangeCheck<'_> {
 ///
 /// # Errors
 /// Which members are missing.
-pub fn check_quorum(
+fn check_quorum(
     present: &Configuration,
     target: &Configuration,
     reaches: impl Fn(NodeId) -> bool,

@@ -228,47 +228,70 @@ impl<'a> View<'a> {
         self.node.snapshots.progress_of(id, &self.node.replica)
     }
 
-    pub(crate) fn paces_snapshots(&self) -> bool {
+    /// Whether this member's tree is large enough for its snapshots to be rare and staggered.
+    #[must_use]
+    pub fn paces_snapshots(&self) -> bool {
         super::snapshots::is_large(&self.node.replica)
     }
 
-    pub(crate) const fn snapshot_health(&self) -> SnapshotHealth {
+    /// What this member has found by verifying snapshots.
+    #[must_use]
+    pub const fn snapshot_health(&self) -> SnapshotHealth {
         self.node.snapshots.health
     }
 
-    pub(crate) fn holds_frozen_copy(&self) -> bool {
+    /// Whether a snapshot in memory shares the blocks of this member's tree.
+    #[must_use]
+    pub fn holds_frozen_copy(&self) -> bool {
         self.node.snapshots.holds_copy()
     }
 
-    pub(crate) const fn is_quiet(&self) -> bool {
+    /// Whether this member has had few writes lately.
+    #[must_use]
+    pub const fn is_quiet(&self) -> bool {
         self.node.snapshots.is_quiet()
     }
 
-    pub(crate) fn rejected_snapshot(&self) -> Option<(NodeId, Index)> {
+    /// The sender and the index of a snapshot that this member has rejected, and should report.
+    #[must_use]
+    pub fn rejected_snapshot(&self) -> Option<(NodeId, Index)> {
         self.node.snapshots.rejection(&self.node.replica)
     }
 
-    pub(crate) const fn verdicts(&self) -> &'a Verdicts {
+    /// What this member has concluded from its driver's reports.
+    #[must_use]
+    pub const fn verdicts(&self) -> &'a Verdicts {
         &self.node.facts.verdicts
     }
 
-    pub(crate) fn unfitness(&self) -> Vec<Unfit> {
+    /// Every reason why this member is unfit.
+    #[must_use]
+    pub fn unfitness(&self) -> Vec<Unfit> {
         self.node.unfitness(self.id()).collect()
     }
 
-    pub(crate) fn candidacy(&self, is_stopping: bool) -> Option<(NodeId, Candidacy)> {
+    /// This member's leader and what to tell it, unless this member leads or has no leader priority.
+    #[must_use]
+    pub fn candidacy(&self, is_stopping: bool) -> Option<(NodeId, Candidacy)> {
         self.node.candidacy(is_stopping)
     }
 
-    pub(crate) const fn leader_priority(&self) -> u32 {
+    /// This member's leader priority.
+    #[must_use]
+    pub const fn leader_priority(&self) -> u32 {
         self.node.leader_priority()
     }
 
-    pub(crate) fn client_bytes(&self) -> u64 {
+    /// About how much memory this member's watches and sessions need.
+    #[must_use]
+    pub fn client_bytes(&self) -> u64 {
         client_bytes(*self)
     }
 
-    pub(crate) fn has_every_write(&self) -> bool {
+    /// Whether this member is the only voter and has applied its whole log, so that its state includes
+    /// every acknowledged write.
+    #[must_use]
+    pub fn has_every_write(&self) -> bool {
         let configuration = self.configuration();
         self.outage().is_none()
             && configuration.voters().eq([self.id()])
@@ -276,19 +299,27 @@ impl<'a> View<'a> {
             && self.applied() == self.last().index
     }
 
-    pub(crate) fn has_reserve(&self) -> bool {
+    /// Whether this member leads, and keeps a follower in reserve.
+    #[must_use]
+    pub fn has_reserve(&self) -> bool {
         self.node.replica.raft.has_reserve()
     }
 
-    pub(crate) fn refuses_for_transfer(&self) -> bool {
+    /// Whether this member leads, and refuses writes so that its successor can take over.
+    #[must_use]
+    pub fn refuses_for_transfer(&self) -> bool {
         self.node.replica.raft.refuses_for_transfer()
     }
 
-    pub(crate) fn failed_transfer(&self) -> Option<FailedTransfer> {
+    /// The last leadership transfer that started on this member and failed.
+    #[must_use]
+    pub fn failed_transfer(&self) -> Option<FailedTransfer> {
         self.node.transfers.failed.clone()
     }
 
-    pub(crate) fn awaited_voters(&self) -> Vec<NodeId> {
+    /// The unreachable voters for which this leader holds back the pending membership change.
+    #[must_use]
+    pub fn awaited_voters(&self) -> Vec<NodeId> {
         self.node.members.awaited.clone()
     }
 
@@ -365,16 +396,22 @@ impl<'a> View<'a> {
         self.node.clients.held_outputs()
     }
 
-    /// The bytes of the events among them, by connection.
-    pub(crate) fn is_admitted(self, conn: ConnId) -> bool {
+    /// Whether a connection has a session, and has proved an identity if the settings demand one.
+    #[must_use]
+    pub fn is_admitted(self, conn: ConnId) -> bool {
         self.node.clients.is_admitted(conn, self.settings())
     }
 
-    pub(crate) fn disconnected(self) -> &'a [(CloseCause, u64)] {
+    /// How many established connections this member has closed because of its own state, by cause.
+    /// New causes are added at the end.
+    #[must_use]
+    pub fn disconnected(self) -> &'a [(CloseCause, u64)] {
         self.node.clients.disconnected()
     }
 
-    pub(crate) const fn held_events(self) -> &'a BTreeMap<ConnId, usize> {
+    /// The bytes of the events that wait for a session's lease, by connection.
+    #[must_use]
+    pub const fn held_events(self) -> &'a BTreeMap<ConnId, usize> {
         self.node.clients.held_events()
     }
 

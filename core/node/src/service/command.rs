@@ -19,9 +19,6 @@ use crate::request::{
 };
 use crate::service::stored::StoredStat;
 
-#[allow(deprecated)]
-pub use crate::compat::command::{Command, Directive};
-
 /// A client connection, as the whole cluster names it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Origin {

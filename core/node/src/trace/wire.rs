@@ -24,9 +24,6 @@ use crate::wire::WireError;
 use crate::wire::codec::append;
 use crate::wire::format::TRACE;
 
-#[allow(deprecated)]
-pub use crate::compat::trace::{decode_trace, encode_trace};
-
 /// A [`TraceStep`]. The number in a boot is an index into [`boot_flaws`].
 #[derive(Serialize, Deserialize)]
 enum StoredStep {

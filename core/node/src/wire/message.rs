@@ -9,9 +9,6 @@ use serde::{Deserialize, Serialize};
 use crate::base::id::{Index, SessionId};
 use crate::raft::message as raft;
 
-#[allow(deprecated)]
-pub use crate::compat::message::{Message, Signal};
-
 /// A message from one member to another.
 ///
 /// The fields and the order of the variants are frozen, because members of two versions talk to

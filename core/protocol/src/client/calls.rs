@@ -13,13 +13,7 @@ use crate::request::{Change, Error, Once, Read, Reply, Request, Response};
 impl Client {
     /// Like `Input::Call`, but the call is repeated while servers throttle it. Its outcome may
     /// therefore follow those of later calls.
-    pub(crate) fn call_for_recipe(
-        &mut self,
-        now: Time,
-        id: u64,
-        request: Request,
-        out: &mut Vec<Output>,
-    ) {
+    pub fn call_for_recipe(&mut self, now: Time, id: u64, request: Request, out: &mut Vec<Output>) {
         self.call(now, id, request, true, out);
     }
 
@@ -78,7 +72,7 @@ impl Client {
     /// Whether the session could keep the reply to this request and to every write in flight.
     /// Otherwise, a broken connection would leave the outcome of the oldest ones unknown.
     fn has_room_for(&self, request: &Request) -> bool {
-        let has_window = self.config.repeat && !self.has_no_window;
+        let has_window = self.config.repeat && !self.config.has_no_window;
         let Some(ops) = request.ops().filter(|_| has_window) else {
             return true;
         };

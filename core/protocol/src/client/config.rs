@@ -32,6 +32,16 @@ pub struct ClientConfig {
     /// Whether to resend in-flight requests after reconnecting. Writes then carry sequence numbers, so that each is
     /// executed only once. Otherwise, their outcome is reported as unknown as soon as the connection breaks.
     pub repeat: bool,
+    /// Whether to close if the cluster has lost data that this client has seen, instead of trying
+    /// to connect forever.
+    pub detect_data_loss: bool,
+    /// A planted bug, for the simulator: the client sends more writes than its session keeps
+    /// replies.
+    #[doc(hidden)]
+    pub has_no_window: bool,
+    /// A planted bug, for the simulator: the client reports too late that it is unsure.
+    #[doc(hidden)]
+    pub suspends_late: bool,
 }
 
 impl ClientConfig {
@@ -50,6 +60,9 @@ impl ClientConfig {
             proofs: 16,
             read_only: false,
             repeat: true,
+            detect_data_loss: false,
+            has_no_window: false,
+            suspends_late: false,
         }
     }
 }

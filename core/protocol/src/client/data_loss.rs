@@ -11,9 +11,8 @@ use crate::base::time::Time;
 use crate::request::{CloseReason, Reply, Response};
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub(crate) struct DataLoss {
-    pub(crate) is_checked: bool,
-    pub(crate) is_proved: bool,
+pub(super) struct DataLoss {
+    pub(super) is_proved: bool,
     /// Whether the current connection asks for a throwaway session.
     pub(super) is_probing: bool,
     /// The servers that have said that they are behind, since the last session or probe.
@@ -23,18 +22,28 @@ pub(crate) struct DataLoss {
 impl DataLoss {
     pub(super) fn note_refusal(&mut self, server: u32, reason: Option<CloseReason>) {
         self.behind.retain(|it| *it != server);
-        if self.is_checked && !self.is_probing && reason == Some(CloseReason::Behind) {
+        if !self.is_probing && reason == Some(CloseReason::Behind) {
             self.behind.push(server);
         }
     }
 }
 
 impl Client {
+    /// Why the client has closed by itself, if it has.
+    #[must_use]
+    pub fn failure(&self) -> Option<&'static str> {
+        self.data_loss.is_proved.then_some(
+            "the cluster lacks data that this client has seen, so it was reset or replaced: \
+             connect with a new client",
+        )
+    }
+
     /// A probe must not delay a session that is still certain. It also takes a majority, so that
     /// one server of another cluster cannot stop the client.
     pub(super) fn should_probe(&self, now: Time) -> bool {
         let behind = &self.data_loss.behind;
-        now >= self.certain_until()
+        self.config.detect_data_loss
+            && now >= self.certain_until()
             && behind.len() > self.order.len() / 2
             && behind.contains(&self.server)
     }

@@ -196,7 +196,7 @@ impl Client {
     /// good for the two thirds of the timeout that servers allow for.
     // See docs/design-rules.md#session-leases.
     pub(super) fn is_sure(&mut self, now: Time, sent: Time, out: &mut Vec<Output>) {
-        let trusted = match self.suspends_late {
+        let trusted = match self.config.suspends_late {
             true => self.timeout,
             false => Span(self.timeout.0 / 3 * 2),
         };

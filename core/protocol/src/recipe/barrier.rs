@@ -26,9 +26,6 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
-#[allow(deprecated)]
-pub use crate::compat::barrier::{Passed, Told};
-
 /// An event from a [`Barrier`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BarrierEvent {

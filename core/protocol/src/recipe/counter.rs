@@ -21,9 +21,6 @@ use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::request::{Error, Op, ReadKind, Request, Response};
 
-#[allow(deprecated)]
-pub use crate::compat::counter::Told;
-
 /// An event from a [`Counter`], which emits one per addition, in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CounterEvent {

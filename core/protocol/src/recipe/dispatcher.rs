@@ -119,7 +119,7 @@ pub struct Dispatcher {
     step: Step,
     is_retired: bool,
     /// A planted flaw, which only the simulator sets.
-    pub(crate) omits_receipts: bool,
+    pub omits_receipts: bool,
 }
 
 impl Dispatcher {

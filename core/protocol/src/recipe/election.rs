@@ -14,9 +14,6 @@ use crate::base::id::Index;
 use crate::client::Event;
 use crate::request::Error;
 
-#[allow(deprecated)]
-pub use crate::compat::election::Told;
-
 /// An event from an [`Election`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ElectionEvent {

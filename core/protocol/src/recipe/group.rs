@@ -22,9 +22,6 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, ReadKind, Response, WatchEvent};
 
-#[allow(deprecated)]
-pub use crate::compat::group::{Called, Membership, Roll, Seat};
-
 /// The end of every member's name.
 pub(super) const MARK: &str = "__party__";
 

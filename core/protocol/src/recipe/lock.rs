@@ -24,9 +24,6 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
-#[allow(deprecated)]
-pub use crate::compat::lock::Told;
-
 /// The mark of the contenders of other libraries: Go's `zk` and Curator name their znodes `_c_ID-lock-NUMBER`. Go's
 /// waits for lower numbers of all kinds. Curator's waits only for its own kind, whatever name another contender has, so
 /// it does not wait for this one.

@@ -26,11 +26,6 @@ use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, Op, Request, Response};
 use crate::service::path;
 
-#[allow(deprecated)]
-pub use crate::compat::consumer::Consumer;
-#[allow(deprecated)]
-pub use crate::compat::queue::{Put, Take};
-
 /// The most values in one transaction.
 const BATCH: usize = 256;
 /// The limit on the bytes of a producer's first transaction, and of any.
@@ -109,7 +104,7 @@ impl Producer {
 
     /// Enqueues values in transactions. Pipelined requests would lose their order if a server
     /// throttled one of them.
-    pub(crate) fn put_all(
+    pub fn put_all(
         &mut self,
         values: impl Iterator<Item = (u16, Bytes)>,
         out: &mut Out<ProducerEvent>,

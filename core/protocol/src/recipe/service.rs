@@ -24,9 +24,6 @@ use crate::request::{
     Error, EventKind, List, Listed, ReadKind, Request, Response, WatchEvent, WatchMode,
 };
 
-#[allow(deprecated)]
-pub use crate::compat::service::Seen;
-
 /// Members in one page of the list.
 const PAGE: u32 = 1_000;
 

@@ -30,9 +30,6 @@ use crate::request::{
 };
 use crate::service::path;
 
-#[allow(deprecated)]
-pub use crate::compat::settings::Shown;
-
 /// A consistent snapshot of all settings under one root.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Settings {
@@ -348,7 +345,7 @@ pub struct Writer {
     look: Look,
     unique: u128,
     updates: VecDeque<Update>,
-    pub(crate) found_foreign_data: bool,
+    found_foreign_data: bool,
     state: Writing,
 }
 
@@ -374,8 +371,18 @@ impl Writer {
         }
     }
 
+    /// Why the last update has failed, if the server was not the cause.
+    #[must_use]
+    pub fn refusal(&self) -> Option<&'static str> {
+        self.found_foreign_data.then_some(
+            "this znode holds other data, which an update of settings would overwrite: \
+             choose another path, or empty it",
+        )
+    }
+
     /// Whether the current update may have been applied.
-    pub(crate) const fn is_in_doubt(&self) -> bool {
+    #[must_use]
+    pub const fn is_in_doubt(&self) -> bool {
         matches!(
             self.state,
             Writing::Setting(_) | Writing::Checking(_) | Writing::Stopped(Some(_))

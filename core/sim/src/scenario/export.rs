@@ -16,9 +16,6 @@ use super::write;
 use crate::base::time::Time;
 use crate::sim::{EventDetail, FlightId, Packet, Sim, SimAction, SimEvent, TimedAction};
 
-#[allow(deprecated)]
-pub use crate::compat::scripts::rust_test;
-
 /// The format of an exported run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {

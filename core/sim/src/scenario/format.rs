@@ -22,9 +22,6 @@ use crate::sim::{ClientEvent, ClientId, End, EventDetail, LossReason, PacketBody
 use crate::wire;
 use crate::wire::message::PeerMessage;
 
-#[allow(deprecated)]
-pub use crate::compat::scripts::{cargo, sentence};
-
 /// An event as a line. `None` for events that scripts leave out.
 #[must_use]
 pub fn describe(what: &EventDetail, messages: bool) -> Option<String> {

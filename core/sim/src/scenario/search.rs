@@ -12,7 +12,6 @@ use super::shrink::Shrink;
 use super::trial::{Intervene, Trial};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::compat::RecordMemo;
 use crate::sim::{Sim, SimSettings, Workload};
 
 /// What a search looks for.
@@ -123,7 +122,6 @@ pub struct Search {
     /// The run with the longest outage so far.
     longest: Option<(Span, RunRecord)>,
     shrink: Option<Shrink>,
-    pub(crate) compat: RecordMemo,
 }
 
 impl Search {
@@ -138,13 +136,11 @@ impl Search {
             trial: None,
             longest: None,
             shrink: None,
-            compat: RecordMemo::default(),
         }
     }
 
     /// Executes at most this many events. Returns true when the search is over.
     pub fn advance(&mut self, mut events: u64) -> bool {
-        self.compat.clear();
         while events > 0 {
             if let Some(shrink) = &mut self.shrink {
                 return shrink.advance(events);

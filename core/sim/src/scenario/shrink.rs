@@ -14,7 +14,6 @@ use super::record::RunRecord;
 use super::trial::Trial;
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
-use crate::compat::RecordMemo;
 use crate::sim::swarm::Failure;
 use crate::sim::{SimAction, SimSettings};
 
@@ -83,7 +82,6 @@ pub struct Shrink {
     before: usize,
     length: Span,
     best: Option<RunRecord>,
-    pub(crate) compat: RecordMemo,
     failure: Option<Failure>,
 }
 
@@ -110,7 +108,6 @@ impl Shrink {
             before: interventions.len(),
             length: record.time.since(record.config.start),
             best: None,
-            compat: RecordMemo::default(),
             failure: None,
             interventions,
         })
@@ -194,7 +191,6 @@ impl Shrink {
     fn accept(&mut self, trial: &Trial<SimAction>) {
         self.interventions = trial.made().to_vec();
         self.best = Some(RunRecord::of(&trial.sim));
-        self.compat.clear();
         if let Some(config) = self.tried.take() {
             self.config = config;
         }

@@ -14,9 +14,6 @@ use crate::recipe::lock::Kind;
 use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request};
 use crate::sim::{ClientId, SimAction, SimSettings, Workload};
 
-#[allow(deprecated)]
-pub use crate::compat::scripts::{intervention, settings};
-
 /// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the usual ones.
 #[must_use]
 pub fn settings_line(config: &SimSettings, seed: u64) -> String {

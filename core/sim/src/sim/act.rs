@@ -22,7 +22,6 @@ impl Sim {
             intervention: intervention.clone(),
         };
         self.interventions.push(timed);
-        self.compat.clear();
         self.events += 1;
         self.carry_out(intervention);
         self.settle();

@@ -4,10 +4,6 @@
 
 use core::mem;
 
-use otterkeeper_node::internal::{
-    counted_bytes, has_reserve, paces_snapshots, snapshot_health, verdicts,
-};
-
 use super::{Sim, place_of};
 use crate::base::id::{Index, NodeId};
 use crate::config::FEATURE_LEVEL;
@@ -119,7 +115,7 @@ impl Sim {
                 paths.truncations_with_withheld_messages += u64::from(trail.withholds);
             }
             Note::Snapshot { last, stage } => match stage {
-                SnapshotStage::Taken => trail.saves_paced = paces_snapshots(view),
+                SnapshotStage::Taken => trail.saves_paced = view.paces_snapshots(),
                 SnapshotStage::InForce => trail.saves_paced = false,
                 SnapshotStage::Offered => {
                     let leader = trail.pulls.map_or(view.leader(), |(_, leader)| leader);
@@ -127,7 +123,7 @@ impl Sim {
                 }
                 SnapshotStage::Installed => {
                     let is_ahead =
-                        |it: View<'_>| paces_snapshots(it) && it.first_index() > last.next();
+                        |it: View<'_>| it.paces_snapshots() && it.first_index() > last.next();
                     let is_overtaken = self.leader_view().is_some_and(is_ahead);
                     paths.paced_snapshots_overtaken_by_the_log += u64::from(is_overtaken);
                 }
@@ -167,13 +163,14 @@ impl Trail {
         if !leads {
             self.end_leadership(paths);
         }
-        self.leads_with_reserve = has_reserve(view);
+        self.leads_with_reserve = view.has_reserve();
         self.leads_joint = leads && view.configuration().is_joint();
         self.transfers = leads && view.transfer().is_some();
         self.withholds = view.withheld_bytes() > 0;
-        let (verdicts, health) = (verdicts(view), snapshot_health(view));
+        let (verdicts, health) = (view.verdicts(), view.snapshot_health());
         let limit = verdicts.tree_limit;
-        self.has_full_tree = limit.is_some_and(|it| counted_bytes(view) >= it.bytes);
+        self.has_full_tree =
+            limit.is_some_and(|it| view.machine().tree().counted_bytes() >= it.bytes);
         self.only_deletes = verdicts.only_deletes;
         self.has_held_back = health.held_back.0 > 0;
         self.has_rejected = health.rejected.is_some();

@@ -34,9 +34,6 @@ pub use self::lifecycle::{LifeOutcome, simulate_life};
 pub use self::plan::{Profile, plan_seed};
 pub use self::reached::Reached;
 
-#[allow(deprecated)]
-pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
-
 use otterkeeper_node::internal::InputKinds;
 
 use self::fault_phase::{FaultPhase, FaultPhaseKind};

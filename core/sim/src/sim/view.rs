@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::{DiskProfile, LinkProfile};
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
-use crate::compat::FlightMemo;
 use crate::raft::message::Vote;
 use crate::request::{CloseReason, Reply, Request, WatchEvent};
 use crate::wire::message::PeerMessage;
@@ -48,7 +47,6 @@ pub struct Packet {
     pub arrives: Time,
     /// The content of the message.
     pub cargo: PacketBody,
-    pub(crate) compat: FlightMemo,
 }
 
 impl Packet {
@@ -62,7 +60,6 @@ impl Packet {
         arrives: Time,
         cargo: PacketBody,
     ) -> Self {
-        let compat = FlightMemo::default();
         Self {
             id,
             from,
@@ -70,7 +67,6 @@ impl Packet {
             sent,
             arrives,
             cargo,
-            compat,
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use otterkeeper_protocol::internal::put_all;
 use otterkeeper_protocol::recipe::queue::{Producer, ProducerEvent};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::oneshot;
@@ -57,7 +56,7 @@ async fn serve(client: Client, path: String, mut inbox: UnboundedReceiver<Put>) 
                 return;
             }
         }
-        producer.send(|producer, out| put_all(producer, values.into_iter(), out));
+        producer.send(|producer, out| producer.put_all(values.into_iter(), out));
         loop {
             tokio::select! {
                 biased;

@@ -4,7 +4,6 @@ use core::sync::atomic::{AtomicU64, Ordering};
 
 use indicatif::HumanBytes;
 use otterkeeper_api::status::{Memory, Warning};
-use otterkeeper_node::internal::{client_bytes, counted_bytes, verdicts};
 use otterkeeper_node::node::View;
 
 use crate::driver::budget::Budget;
@@ -46,10 +45,10 @@ impl Drop for OpenConnection {
 }
 
 pub(crate) fn usage(budget: Budget, view: View<'_>) -> Memory {
-    let enforced = verdicts(view).tree_limit.map(|limit| limit.bytes);
+    let enforced = view.verdicts().tree_limit.map(|limit| limit.bytes);
     Memory {
         budget_bytes: budget.bytes,
-        tree_bytes: counted_bytes(view),
+        tree_bytes: view.machine().tree().counted_bytes(),
         tree_limit_bytes: enforced.or(budget.share()),
         enforced: enforced.is_some(),
         largest_subtrees: Vec::new(),
@@ -81,8 +80,8 @@ pub(crate) fn warning(budget: Budget, view: View<'_>) -> Option<Warning> {
 
 /// Watches and connections are on this member only, so its own budget counts.
 fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
-    let tree = counted_bytes(view);
-    let clients = client_bytes(view) + CONNECTION_BYTES.load(Ordering::Relaxed);
+    let tree = view.machine().tree().counted_bytes();
+    let clients = view.client_bytes() + CONNECTION_BYTES.load(Ordering::Relaxed);
     let together = Memory {
         tree_bytes: tree + clients,
         tree_limit_bytes: budget.share(),
@@ -105,7 +104,7 @@ fn clients_warning(budget: Budget, view: View<'_>) -> Option<Warning> {
 
 /// How to make room in the tree. It names the member that sets the limit, if there is one.
 pub(super) fn remedy(view: View<'_>) -> String {
-    match verdicts(view).tree_limit {
+    match view.verdicts().tree_limit {
         Some(limit) if limit.is_uneven => format!(
             "member {} has the least memory and sets this limit, so give it more memory and raise \
              its --memory-bytes, remove it, or delete znodes",

@@ -8,7 +8,6 @@ use std::io;
 use otterkeeper_node::base::id::ConnId;
 pub(super) use otterkeeper_node::flow::BEFORE_SESSION_BYTES;
 use otterkeeper_node::flow::{Eviction, LengthCheck, Output, SendBuffer, Window, check_length};
-use otterkeeper_node::internal::is_admitted;
 use tokio::io::AsyncWrite;
 
 use crate::driver::{Account, NodeHandle, describe_eviction};
@@ -114,7 +113,7 @@ pub(super) fn is_length_allowed(
     length: usize,
 ) -> Result<bool, String> {
     match check_length(length, window, || {
-        node.with_view(|view| is_admitted(view, conn))
+        node.with_view(|view| view.is_admitted(conn))
     }) {
         LengthCheck::Allowed => Ok(true),
         LengthCheck::Undecided => Ok(false),

@@ -47,7 +47,6 @@ use super::memory::{ClientProtocol, OpenConnection};
 use super::parts;
 use super::refusal_cause::TOO_MANY_CLIENTS;
 use super::transfer::Broken;
-pub use crate::compat::serve_websocket as serve;
 use crate::driver::{Account, NodeHandle, PauseTimer};
 use crate::net::socket::Socket;
 use crate::net::unidentified::Ticket;

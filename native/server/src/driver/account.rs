@@ -11,7 +11,6 @@ use otterkeeper_node::base::time::Time;
 use otterkeeper_node::flow::{
     AccountId, Accounts, Action, Eviction, Input, Limits, Output, Totals, Window,
 };
-use otterkeeper_node::internal::held_events;
 
 use super::handle::NodeHandle;
 use super::ledger::{Ledger, Task};
@@ -94,7 +93,7 @@ impl NodeHandle {
                     .is_none()
                     .then_some((id, *bytes))
             };
-            self.with_view(|view| held_events(view).iter().filter_map(of_account).collect())
+            self.with_view(|view| view.held_events().iter().filter_map(of_account).collect())
         });
         accounts.enforce(now, |id, action| {
             if let Some(task) = tasks.get(&id) {

@@ -3,7 +3,6 @@
 use core::sync::atomic::{AtomicUsize, Ordering};
 use core::time::Duration;
 
-use otterkeeper_node::internal::{holds_frozen_copy, is_quiet};
 use otterkeeper_node::node::View;
 use otterkeeper_node::service::tree::RepackCursor;
 use tokio::task::spawn_blocking;
@@ -45,7 +44,7 @@ pub(crate) async fn free_when_quiet(handle: NodeHandle) {
     let mut packed = progress();
     for look in (1..=BUSY_LOOKS).cycle() {
         sleep(LOOK_EVERY).await;
-        let is_quiet = handle.with_view(is_quiet);
+        let is_quiet = handle.with_view(|view| view.is_quiet());
         let (index, znodes) = progress();
         let changes = (index - packed.0).max(znodes.abs_diff(packed.1));
         let is_loose = changes > (znodes / 8).max(MANY_CHANGES);
@@ -97,7 +96,7 @@ async fn repack(handle: &NodeHandle) -> bool {
 
 /// Whether a copy keeps the tree's old blocks alive, so that repacking would double its memory.
 fn is_tree_shared(view: View<'_>) -> bool {
-    TREE_COPIES.load(Ordering::Relaxed) > 0 || holds_frozen_copy(view)
+    TREE_COPIES.load(Ordering::Relaxed) > 0 || view.holds_frozen_copy()
 }
 
 /// Gathers what other threads have freed of this one's memory, and may return free memory to the

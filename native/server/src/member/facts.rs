@@ -7,10 +7,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::LogId;
-use otterkeeper_node::internal::{
-    FailedTransfer, SnapshotHealth, Unfit, Verdicts, WrongClock, failed_transfer,
-    rejected_snapshot, snapshot_health, verdicts,
-};
+use otterkeeper_node::internal::{FailedTransfer, SnapshotHealth, Unfit, Verdicts, WrongClock};
 use otterkeeper_node::node::{DiskSpace, NodeInput, Outage, View};
 use tokio::task::yield_now;
 
@@ -90,7 +87,7 @@ impl Host {
 
 impl Logged {
     fn log_failed_transfer(&mut self, view: View<'_>) {
-        let before = core::mem::replace(&mut self.failed_transfer, failed_transfer(view));
+        let before = core::mem::replace(&mut self.failed_transfer, view.failed_transfer());
         if let Some(failed) = &self.failed_transfer
             && self.failed_transfer != before
         {
@@ -99,7 +96,7 @@ impl Logged {
     }
 
     fn log_verdicts(&mut self, machine: &Host, view: View<'_>) {
-        let now = verdicts(view);
+        let now = view.verdicts();
         let before = core::mem::replace(&mut self.verdicts, now.clone());
         if now.is_disk_nearly_full && !before.is_disk_nearly_full {
             tracing::warn!(
@@ -143,7 +140,7 @@ impl Logged {
     }
 
     fn log_snapshots(&mut self, view: View<'_>) {
-        let health = snapshot_health(view);
+        let health = view.snapshot_health();
         let before = core::mem::replace(&mut self.health, health);
         if health.stalls > before.stalls {
             tracing::warn!(
@@ -161,10 +158,10 @@ impl Logged {
         Damage::Memory.set(health.mismatch.map(|index| {
             format!("this member's data in memory does not match its digest at entry {index}")
         }));
-        Damage::ReceivedSnapshot.set(rejected_snapshot(view).map(|(from, index)| {
+        Damage::ReceivedSnapshot.set(view.rejected_snapshot().map(|(from, index)| {
             format!("rejected the snapshot of member {from} at entry {index} as corrupt")
         }));
-        Damage::SentSnapshot.set(verdicts(view).complaint.map(|(id, index)| {
+        Damage::SentSnapshot.set(view.verdicts().complaint.map(|(id, index)| {
             format!("member {id} rejected this member's snapshot at entry {index} as corrupt")
         }));
     }

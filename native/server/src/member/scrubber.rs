@@ -6,7 +6,6 @@ use core::time::Duration;
 use std::path::Path;
 use std::rc::Rc;
 
-use otterkeeper_node::internal::snapshot_health;
 use otterkeeper_node::node::{self, NodeInput};
 use tokio::time::{sleep, timeout};
 
@@ -134,15 +133,18 @@ impl Scrubber {
         let restore_folders = |data: &Path| create_folders(data, &["log", "snapshots"]);
         self.in_background(restore_folders).await?.ok()?;
 
-        let (applied, before) = node.with_view(|view| (view.applied(), snapshot_health(view)));
+        let (applied, before) = node.with_view(|view| (view.applied(), view.snapshot_health()));
         self.report().await;
         let is_done = || {
             node.with_view(|view| {
-                snapshot_health(view).saved > before.saved
+                view.snapshot_health().saved > before.saved
                     && view.snapshot().is_some_and(|it| it.last.index >= applied)
             })
         };
-        until(|| is_done() || node.with_view(snapshot_health).failures > before.failures).await;
+        until(|| {
+            is_done() || node.with_view(|view| view.snapshot_health()).failures > before.failures
+        })
+        .await;
         is_done().then_some(())
     }
 

@@ -5,7 +5,6 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::internal::{rejected_snapshot, snapshot_health};
 use otterkeeper_node::members::MemberRole;
 use otterkeeper_node::node::NodeInput;
 use tokio::time::sleep;
@@ -33,8 +32,8 @@ pub(super) async fn exchange_reports(peers: Peers, node: NodeHandle) {
         node.hear(NodeInput::PeerReports(peers.reports()));
         node.notify(NodeInput::ProbeLeader);
         let (is_corrupt, rejected) = node.with_view(|view| {
-            let is_corrupt = snapshot_health(view).mismatch.is_some();
-            (is_corrupt, rejected_snapshot(view))
+            let is_corrupt = view.snapshot_health().mismatch.is_some();
+            (is_corrupt, view.rejected_snapshot())
         });
         peers.send_candidacy(&node, node.is_leaving());
         peers.send_suspicions(|id| Suspicion {

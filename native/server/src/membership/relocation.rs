@@ -161,8 +161,8 @@ mod tests {
             let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
             let one = member(&scratch.path().join("1"), 1, first, &members);
             let two = member(&scratch.path().join("2"), 2, second, &members);
-            let formed = one.formed().await.unwrap();
-            two.formed().await.unwrap();
+            let formed = one.lifecycle().formed().await.unwrap();
+            two.lifecycle().formed().await.unwrap();
             while one.reached() < 1 {
                 sleep(Duration::from_millis(5)).await;
             }

@@ -3,7 +3,6 @@
 use core::time::Duration;
 
 use otterkeeper_node::base::id::{Index, NodeId};
-use otterkeeper_node::internal::{candidacy, verdicts};
 use otterkeeper_node::node::PeerReport;
 
 use super::Peers;
@@ -25,7 +24,7 @@ impl Peers {
 
     /// Tells the leader whether this member could take over, if it has a leader priority.
     pub(crate) fn send_candidacy(&self, node: &NodeHandle, is_stopping: bool) {
-        if let Some((leader, candidacy)) = node.with_view(|view| candidacy(view, is_stopping))
+        if let Some((leader, candidacy)) = node.with_view(|view| view.candidacy(is_stopping))
             && let Some(peer) = self.peer(leader)
         {
             self.announce(&peer, &TextMessage::Candidacy(candidacy));
@@ -71,7 +70,7 @@ impl Peers {
         let handle = self.lifecycle().node()?;
         Some(Pulse {
             now: handle.now(),
-            is_disk_nearly_full: handle.with_view(|view| verdicts(view).is_disk_nearly_full),
+            is_disk_nearly_full: handle.with_view(|view| view.verdicts().is_disk_nearly_full),
             acknowledged: self
                 .lifecycle()
                 .update(|lifecycle, _, node| Some(lifecycle.share_acknowledged(node?)))?,

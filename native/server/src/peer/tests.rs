@@ -18,6 +18,7 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 
 use super::wire::frames::Socket;
 use super::*;
+use crate::internal::plain_peers;
 use crate::net::stream::Stream;
 
 mod limits;
@@ -42,7 +43,7 @@ pub(crate) fn member(
 ) -> Peers {
     let data = DataDir::lock(path).unwrap();
     let identity = data.identity(NodeId(id)).unwrap();
-    let peers = Peers::new(identity, data, members, false, String::new());
+    let peers = plain_peers(identity, data, members).unwrap();
     peers.listens_at(listener.local_addr().unwrap());
     let accepting = peers.clone();
     spawn_local(async move {
@@ -74,9 +75,9 @@ fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
             ));
         }
         let clusters = [
-            all[0].formed().await,
-            all[1].formed().await,
-            all[2].formed().await,
+            all[0].lifecycle().formed().await,
+            all[1].lifecycle().formed().await,
+            all[2].lifecycle().formed().await,
         ];
         assert_eq!(clusters[0].as_ref().unwrap().members.len(), 3);
         assert!(clusters.iter().all(|cluster| *cluster == clusters[0]));
@@ -99,7 +100,7 @@ fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
             }
         };
         timeout(Duration::from_secs(10), is_noted).await.unwrap();
-        assert!(unknown.is_joining());
+        assert!(unknown.lifecycle().is_joining());
         assert!(all.iter().all(|peers| peers.reached() == 2));
     });
 }
@@ -117,7 +118,7 @@ fn a_default_budget_counts_although_its_member_was_empty_at_the_handshake() {
         });
         assert_eq!(two.budget().enforced_share(), None);
         let linked = async {
-            one.formed().await.unwrap();
+            one.lifecycle().formed().await.unwrap();
             while one.reached() == 0 {
                 sleep(Duration::from_millis(5)).await;
             }
@@ -158,7 +159,7 @@ fn the_first_start_says_what_is_wrong() {
 
         let is_named = async {
             let missing = "waiting for member 3 at 127.0.0.1:1 (Connection refused";
-            while !one.waits_for().unwrap().contains(missing) {
+            while !one.lifecycle().waits_for().unwrap().contains(missing) {
                 sleep(Duration::from_millis(5)).await;
             }
         };
@@ -175,8 +176,8 @@ fn a_copy_of_a_running_member_is_refused() {
         let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
         let one = member(&scratch.path().join("1"), 1, first, &members);
         let two = member(&scratch.path().join("2"), 2, second, &members);
-        one.formed().await.unwrap();
-        two.formed().await.unwrap();
+        one.lifecycle().formed().await.unwrap();
+        two.lifecycle().formed().await.unwrap();
         while one.reached() < 1 {
             sleep(Duration::from_millis(5)).await;
         }
@@ -215,7 +216,7 @@ fn a_member_alone_forms_its_cluster_at_once() {
         let (mut bound, members) = listeners(1).await;
         let path = scratch.path().join("1");
         let peers = member(&path, 1, bound.remove(0), &members);
-        let cluster = peers.formed().await.unwrap();
+        let cluster = peers.lifecycle().formed().await.unwrap();
         let stored = fs::read_to_string(path.join("identity")).unwrap();
         assert!(stored.contains(&cluster.id.to_string()));
     });
@@ -276,10 +277,10 @@ fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
         // The test dials for the other member.
         let data = DataDir::lock(&scratch.path().join("2")).unwrap();
         let identity = data.identity(NodeId(2)).unwrap();
-        let slow = Peers::new(identity, data, &members, false, String::new());
+        let slow = plain_peers(identity, data, &members).unwrap();
         let dial = |lane| slow.dial_once(NodeId(1), &members[&NodeId(1)], lane);
         let first = dial(LaneKind::Control).await;
-        leader.formed().await.unwrap();
+        leader.lifecycle().formed().await.unwrap();
         drop(first);
         let (_, mut control) = dial(LaneKind::Control).await.unwrap();
         let (_, mut bulk) = dial(LaneKind::Bulk).await.unwrap();

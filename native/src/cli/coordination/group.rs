@@ -5,7 +5,6 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::internal::closed;
 use otterkeeper_client::unique;
 use otterkeeper_node::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use serde_json::json;
@@ -145,13 +144,13 @@ fn show(
                         session.print(format_args!("-- {} members", members.len()))?;
                     }
                     Some(GroupEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                    None => return Err(closed(&session.client).into()),
+                    None => return Err(session.client.closed().into()),
                 },
                 event = member.next_event() => match event {
                     Some(MemberEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
                     Some(MemberEvent::Lost) => errln!("the session has expired, or the znode was deleted; rejoining the group"),
                     Some(_) => {}
-                    None => return Err(closed(&session.client).into()),
+                    None => return Err(session.client.closed().into()),
                 },
                 event = session.next() => {
                     let event = event?;

@@ -108,7 +108,7 @@ pub(crate) fn command(words: &[OsString]) -> Command {
     let mut command = Command::new(words.next().map_or("".as_ref(), OsString::as_os_str));
     command.args(words);
     #[cfg(target_os = "linux")]
-    crate::internal::huge_pages::restore_for(command.as_std_mut());
+    crate::cli::huge_pages::restore_for(command.as_std_mut());
     command
 }
 

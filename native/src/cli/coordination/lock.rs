@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::internal::{Lease, closed, lease};
+use otterkeeper_client::internal::Lease;
 use otterkeeper_client::{Running, unique};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
@@ -145,7 +145,7 @@ impl Guarded {
                 let lock = Lock::new(path, kind, unique(), name()).temporary(self.temporary);
                 let mut lock = session.client.start(lock);
                 let token = self.acquire(session, &mut lock, &mut signals).await?;
-                let lease = lease(&session.client);
+                let lease = session.client.lease();
                 let ending = self.under(&mut lock, token, lease, &mut signals).await;
                 let rejoins = after_loss == AfterLoss::Rejoin && matches!(ending, Ok(Ending::Lost));
                 if !rejoins || signals.has_arrived() {
@@ -190,7 +190,7 @@ impl Guarded {
                         return Err(Failure::Reported(NOT_HELD));
                     }
                     Some(_) => {}
-                    None => return Err(closed(&session.client).into()),
+                    None => return Err(session.client.closed().into()),
                 },
                 event = session.next() => {
                     let event = event?;

@@ -6,7 +6,6 @@ mod take;
 
 use std::process::ExitCode;
 
-use otterkeeper_client::internal::closed;
 use otterkeeper_node::recipe::queue::{LAST_PRIORITY, Producer, ProducerEvent};
 use otterkeeper_node::request::Error;
 use serde_json::json;
@@ -103,7 +102,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                             session.print_or_json(line, &json!({ "name": name }))
                         }
                         Some(ProducerEvent::Failed(error)) => Err(Failure::Refused { error, path }),
-                        None => Err(closed(&session.client).into()),
+                        None => Err(session.client.closed().into()),
                     }
                 })
         }

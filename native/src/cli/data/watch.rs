@@ -7,7 +7,6 @@ use std::process::ExitCode;
 
 use bytes::Bytes;
 use otterkeeper_client::SessionEvent;
-use otterkeeper_client::internal::keep_watches;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Error, Read, ReadKind, Request, Response, WatchEvent, WatchMode};
 use otterkeeper_node::wire::json;
@@ -92,7 +91,7 @@ impl PersistentWatch {
         since: Option<Index>,
         count: u64,
     ) -> Result<(), Failure> {
-        keep_watches(&session.client);
+        session.client.keep_watches();
         if !self.register(session, since).await? {
             self.report_gap(session).await?;
         }

@@ -4,7 +4,6 @@ mod output;
 
 use core::time::Duration;
 
-use otterkeeper_client::internal::closed;
 pub(crate) use otterkeeper_client::internal::first_failure;
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
@@ -337,7 +336,7 @@ impl<'a> Session<'a> {
         self.events
             .next_event()
             .await
-            .ok_or_else(|| closed(&self.client).into())
+            .ok_or_else(|| self.client.closed().into())
     }
 
     /// Waits until the session expires, and reports changes of the connection.

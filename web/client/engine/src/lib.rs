@@ -11,10 +11,7 @@ use otterkeeper_protocol::base::rng::Rng;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::internal::{Assembler, expect_slow_replies, part_arrived, ping};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_protocol::internal::{
-    Dispatcher, JobEvent, Routes, Verdict, call_for_recipe, detect_data_loss, failure,
-    is_for_application,
-};
+use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Routes, Verdict};
 use otterkeeper_protocol::recipe::{Out, Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
 use otterkeeper_protocol::request::{Acl, Error, Reply, Request};
 use otterkeeper_protocol::service::path;
@@ -75,11 +72,11 @@ impl Engine {
             timeout_ms,
             calls: u32::MAX,
             watches: u32::MAX,
+            detect_data_loss: true,
             ..ClientConfig::new(servers)
         };
         let acl: Option<Vec<Acl>> = from_value(acl)?;
         let mut client = Client::new(config, seed, Time(0));
-        detect_data_loss(&mut client);
         expect_slow_replies(&mut client);
         Ok(Self {
             client,
@@ -155,7 +152,7 @@ impl Engine {
             }
             Ok(Some(ServerFrame::Event(event))) => {
                 let (before, is_wanted) =
-                    (self.outputs.len(), is_for_application(&self.client, &event));
+                    (self.outputs.len(), self.client.is_for_application(&event));
                 self.input(Input::Watch { link, event });
                 // Events that the client infers from replies are only for recipes.
                 for output in self.outputs.range(before..) {
@@ -217,7 +214,7 @@ impl Engine {
 
     /// Lets the recipes react to the last input, and returns what JavaScript must do.
     pub fn reports(&mut self) -> Result<JsValue, JsValue> {
-        if let Some(reason) = failure(&self.client) {
+        if let Some(reason) = self.client.failure() {
             // Waiting calls get this reason instead of their own outcomes.
             self.outputs.clear();
             self.reports.push(Report::Fatal { reason });
@@ -266,7 +263,8 @@ impl Engine {
         self.callers.insert(id, caller);
         if is_retried {
             let mut outputs = Vec::new();
-            call_for_recipe(&mut self.client, self.now, id, request, &mut outputs);
+            self.client
+                .call_for_recipe(self.now, id, request, &mut outputs);
             self.outputs.extend(outputs);
         } else {
             self.input(Input::Call { id, request });

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::internal::{
-    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subtree, SubtreeEvent, put_all, refusal,
+    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subtree, SubtreeEvent,
 };
 use otterkeeper_protocol::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
@@ -110,7 +110,7 @@ impl AnyRecipe {
             (Self::Subtree(it), _) => translated(out, |out| it.create(out)),
             (Self::Reader(it), _) => translated(out, |out| it.read(out)),
             (Self::Producer(it), Spec::Put { values }) => {
-                translated(out, |out| put_all(it, values.into_iter(), out))
+                translated(out, |out| it.put_all(values.into_iter(), out))
             }
             (Self::Writer(it), Spec::Update { version, values }) => {
                 let mut update = settings::Update {
@@ -140,7 +140,7 @@ impl AnyRecipe {
         let Self::Writer(writer) = self else {
             return None;
         };
-        refusal(writer)
+        writer.refusal()
     }
 
     /// Releases what the recipe holds or waits for.

@@ -19,7 +19,7 @@ use crate::wire::message::PeerMessage;
 use crate::wire::peer::{self, CONTENTS, ENVELOPE};
 
 /// The sender of an envelope that contains an input. No member has this ID.
-pub(crate) const DRIVER: NodeId = NodeId(0);
+const DRIVER: NodeId = NodeId(0);
 
 #[derive(Serialize, Deserialize)]
 pub(super) enum StoredInput {
@@ -183,18 +183,8 @@ impl Enclosed {
     }
 }
 
-/// The contents of an input's envelope; empty if it needs none.
-pub(crate) fn enclose(input: NodeInput) -> Bytes {
-    match StoredInput::of(input) {
-        StoredInput::Peer(DRIVER, PeerMessage::Forward { commands, .. }) => {
-            commands.into_iter().next().unwrap_or_default()
-        }
-        _ => Bytes::new(),
-    }
-}
-
 /// The input in an envelope. One of a later release becomes a message that the node ignores.
-pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
+fn open(commands: Vec<Bytes>) -> NodeInput {
     let contents = commands.into_iter().next().unwrap_or_default();
     let Ok(enclosed) = decoded(CONTENTS, &contents) else {
         return NodeInput::Peer {

@@ -5,7 +5,7 @@ use super::*;
 /// Lets the first servers say that they are behind, and the others be down, until a probe is sent.
 fn probing(behind: u32) -> Option<(Bench, u64)> {
     let mut bench = Bench::attached();
-    bench.client.data_loss.is_checked = true;
+    bench.client.config.detect_data_loss = true;
     for _ in 0..100 {
         let reason = (bench.client.server < behind).then_some(CloseReason::Behind);
         let link = bench.client.link;

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use bytes::Bytes;
-use otterkeeper_node::internal::{InputKinds, counted_bytes, snapshot_health, verdicts};
+use otterkeeper_node::internal::InputKinds;
 use otterkeeper_node::lifecycle::ChangeCheck;
 
 use super::phase::Phase;
@@ -207,7 +207,7 @@ impl Run {
         let length = self.rng.between(10_000, 200_000) as usize;
         self.expect(create("/large", length), None)?;
         let node = self.sim.leader_view().ok_or(Over)?;
-        let fits = Some(counted_bytes(node)) < share;
+        let fits = Some(node.machine().tree().counted_bytes()) < share;
         let is_connected = &|_| true;
         let verdict = ChangeCheck { node, is_connected }.new_voter(small, share);
         if fits && let Err(why) = verdict {
@@ -225,7 +225,7 @@ impl Run {
             self.pass(TWO_REPORTS)?;
         }
         self.expect(create("/more", 2_000), Some(Error::QuotaExceeded))?;
-        let limiter = |view: View<'_>| verdicts(view).tree_limit.map(|it| it.member);
+        let limiter = |view: View<'_>| view.verdicts().tree_limit.map(|it| it.member);
         if self.sim.views().any(|it| limiter(it) != Some(small)) {
             let text = "a member does not name the voter that limits the tree".into();
             return self.fail(Property::AdviceWorks, text);
@@ -261,7 +261,7 @@ impl Run {
         // A quiet snapshot needs a whole turn, so only the full disk explains an earlier one.
         let limit = space.map_or(TIMEOUT, |_| TWO_REPORTS);
         self.sim.nodes().for_each(|id| self.set_space(id, space));
-        let are_saved = |sim: &Sim| sim.views().all(|it| snapshot_health(it).saved > 0);
+        let are_saved = |sim: &Sim| sim.views().all(|it| it.snapshot_health().saved > 0);
         if !self.wait(limit, are_saved)? {
             let text = "a member keeps a log that a snapshot should replace".into();
             return self.fail(Property::MemoryWithinLimits, text);

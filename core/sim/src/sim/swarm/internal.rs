@@ -1,5 +1,5 @@
 //! Single parts of the random runs, for the tests that hunt a planted bug which only one part can
-//! show. This module is unstable: any release may change it.
+//! show.
 
 use alloc::string::String;
 use alloc::vec::Vec;

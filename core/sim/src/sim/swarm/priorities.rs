@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use otterkeeper_node::internal::{InputKinds, verdicts};
+use otterkeeper_node::internal::InputKinds;
 
 use super::phase::Phase;
 use super::{Failure, Flow, Over, first_violation};
@@ -206,7 +206,7 @@ impl Run {
             return Ok(());
         };
         let history = self.histories.entry(id).or_default();
-        let handover = verdicts(view).priority_handover;
+        let handover = view.verdicts().priority_handover;
         let handover = handover.filter(|_| handover != history.handover);
         let mut has_waited = false;
         if let Some((at, to)) = handover {

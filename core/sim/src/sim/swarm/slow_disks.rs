@@ -5,8 +5,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use otterkeeper_node::internal::failed_transfer;
-
 use super::phase::Phase;
 use super::{Failure, Flow, Over, first_violation};
 use crate::base::id::{Index, NodeId};
@@ -102,7 +100,7 @@ impl Run {
             sim.leader_view().is_some_and(has_settled)
         })?;
         let view = self.sim.leader_view().ok_or(Over)?;
-        let (leader, term, earlier) = (view.id(), view.term(), failed_transfer(view));
+        let (leader, term, earlier) = (view.id(), view.term(), view.failed_transfer());
         let others = Vec::from_iter(self.sim.nodes().filter(|id| *id != leader));
         self.unseat(leader, &others, occasion)?;
 
@@ -119,7 +117,10 @@ impl Run {
             has_successor,
         )?;
         self.pass(TICK)?;
-        let failed = self.sim.node(leader).and_then(failed_transfer);
+        let failed = self
+            .sim
+            .node(leader)
+            .and_then(|view| view.failed_transfer());
         if let Some(failed) = failed.filter(|new| Some(new) != earlier.as_ref()) {
             return self.fail(Property::MajorityCommits, failed.why);
         }

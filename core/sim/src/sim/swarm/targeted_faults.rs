@@ -4,8 +4,6 @@
 use alloc::vec::Vec;
 use core::mem;
 
-use otterkeeper_node::internal::{holds_frozen_copy, paces_snapshots};
-
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
@@ -55,7 +53,7 @@ impl TargetedFaults {
             }
             7..11 if faults.snapshot > 0 => self.stall_snapshot(sim),
             11 if faults.crash > 0 && faults.snapshot > 0 => {
-                self.crash_when(sim, |it| paces_snapshots(it) && holds_frozen_copy(it));
+                self.crash_when(sim, |it| it.paces_snapshots() && it.holds_frozen_copy());
             }
             _ => {}
         }

@@ -5,8 +5,6 @@
 use alloc::format;
 use alloc::string::String;
 
-use otterkeeper_node::internal::snapshot_health;
-
 use crate::base::id::{Index, Term};
 use crate::base::time::{Span, Time};
 use crate::node::{NodeInput, NodeOutput, Note, SnapshotStage, View};
@@ -111,7 +109,7 @@ impl LogShare {
             && self.receiving.is_none()
             && view.now() > self.retry_at
             && self.memory(covered, view.applied()) > share / 4;
-        snapshot_health(view).mismatch.is_none() && (self.is_saving || could_start)
+        view.snapshot_health().mismatch.is_none() && (self.is_saving || could_start)
     }
 
     /// The memory of the entries after `after`, up to `last`.

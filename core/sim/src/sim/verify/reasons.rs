@@ -9,8 +9,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use otterkeeper_node::internal::{counted_bytes, verdicts};
-
 use self::demand::Demand;
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
@@ -102,7 +100,7 @@ impl Reasons {
             self.conns.remove(&conn);
         }
         // Its peers refuse writes on the strength of this claim.
-        if verdicts(view).is_disk_nearly_full && !self.is_disk_tight {
+        if view.verdicts().is_disk_nearly_full && !self.is_disk_tight {
             return Err("claims that its disk is nearly full, although it is not".into());
         }
         Ok(())
@@ -215,7 +213,8 @@ impl Reasons {
         let votes = |peer: &&PeerReport| view.configuration().voters().any(|id| id == peer.id);
         let voters = self.peers.iter().filter(votes);
         let mut shares = voters.map(|peer| peer.memory_share).chain([self.share]);
-        shares.any(|share| share.is_some_and(|share| counted_bytes(view) >= share))
+        shares
+            .any(|share| share.is_some_and(|share| view.machine().tree().counted_bytes() >= share))
     }
 }
 

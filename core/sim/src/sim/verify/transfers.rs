@@ -6,7 +6,6 @@ use alloc::format;
 use alloc::string::String;
 
 use litemap::LiteMap;
-use otterkeeper_node::internal::{refuses_for_transfer, verdicts};
 
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::time::{Span, Time};
@@ -98,7 +97,7 @@ impl Transfers {
     }
 
     fn check_refusal(&mut self, view: View<'_>) -> Result<(), String> {
-        let Some((to, _)) = view.transfer().filter(|_| refuses_for_transfer(view)) else {
+        let Some((to, _)) = view.transfer().filter(|_| view.refuses_for_transfer()) else {
             self.refusal = None;
             return Ok(());
         };
@@ -125,7 +124,7 @@ impl Transfers {
         if self.is_transferring {
             self.transferred_at = Some(view.now());
         }
-        let handover = verdicts(view).handover.filter(|new| new.at == view.now());
+        let handover = view.verdicts().handover.filter(|new| new.at == view.now());
         let pause = match before {
             Some(before) if handover.is_some() && !was_transferring => view.now().since(before),
             _ => return Ok(()),

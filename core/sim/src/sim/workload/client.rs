@@ -14,7 +14,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
-use otterkeeper_node::internal::{call_for_recipe, expect_slow_replies, remove_window};
+use otterkeeper_node::internal::expect_slow_replies;
 
 use self::application::Application;
 use self::interventions::Intent;
@@ -162,16 +162,14 @@ impl Client {
             pause_max: PAUSE,
             read_only,
             repeat,
+            suspends_late: Flaw::ClientSuspendsLate.is(flaw),
+            has_no_window: Flaw::WritesOutrunReplies.is(flaw),
             // A simulated cluster has at most nine members.
             ..ClientConfig::new(servers.len() as u32)
         };
         let mut core = client::Client::new(config, rng.next_u64(), now);
         if slow_replies {
             expect_slow_replies(&mut core);
-        }
-        core.suspends_late = Flaw::ClientSuspendsLate.is(flaw);
-        if Flaw::WritesOutrunReplies.is(flaw) {
-            remove_window(&mut core);
         }
         Self {
             id,
@@ -433,7 +431,8 @@ impl Client {
             match input {
                 Input::Call { id, request } if self.recipe_calls.contains(&id) => {
                     self.recipe_calls.retain(|it| *it != id);
-                    call_for_recipe(&mut self.core, context.now, id, request, &mut out);
+                    self.core
+                        .call_for_recipe(context.now, id, request, &mut out);
                 }
                 input => self.core.handle(context.now, input, &mut out),
             }

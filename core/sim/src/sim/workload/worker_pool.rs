@@ -11,7 +11,7 @@ use core::mem;
 use core::panic::{RefUnwindSafe, UnwindSafe};
 
 use bytes::Bytes;
-use otterkeeper_node::internal::{self, Dispatcher, JobEvent, omit_receipts, put_all};
+use otterkeeper_node::internal::{self, Dispatcher, JobEvent};
 
 use crate::base::id::Index;
 use crate::client::Event;
@@ -98,9 +98,7 @@ impl WorkerPool {
         let dispatcher = |place| {
             let looks_alike = Flaw::WritesOutrunReplies.is(flaw);
             let mut dispatcher = Dispatcher::new(JOBS, if looks_alike { 0 } else { unique(place) });
-            if Flaw::VerdictByName.is(flaw) {
-                omit_receipts(&mut dispatcher);
-            }
+            dispatcher.omits_receipts = Flaw::VerdictByName.is(flaw);
             dispatcher
         };
         let lock = |place: usize| Lock::new(LOCK, KINDS[place], unique(place), Bytes::new());
@@ -183,7 +181,7 @@ impl WorkerPool {
                 Vec::from_iter(numbers.map(|it| Bytes::from(format!("{}-{it:06}", self.id))));
             self.suppliers[place].unanswered.extend(values.clone());
             let values = values.into_iter().map(|value| (100, value));
-            self.produce(place, |it, out| put_all(it, values, out));
+            self.produce(place, |it, out| it.put_all(values, out));
         }
         Ok(())
     }

@@ -6,9 +6,6 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use litemap::LiteMap;
-use otterkeeper_node::internal::{
-    candidacy, has_every_write, rejected_snapshot, snapshot_health, verdicts,
-};
 
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
@@ -126,7 +123,7 @@ impl Sim {
             member.machine.scarce_space = (!is_full).then_some(space);
         }
         if rng.chance(50) {
-            member.machine.damaged_since = member.view().map(|it| snapshot_health(it).saved);
+            member.machine.damaged_since = member.view().map(|it| it.snapshot_health().saved);
         }
     }
 
@@ -144,8 +141,8 @@ impl Sim {
         let Some(view) = self.node(id).filter(|_| !self.is_paused(id)) else {
             return;
         };
-        let saved = snapshot_health(view).saved;
-        if has_every_write(view) && view.applied() < self.committed() {
+        let saved = view.snapshot_health().saved;
+        if view.has_every_write() && view.applied() < self.committed() {
             let text = format!("a backup from member {id} would lack committed entries");
             self.breach(Property::NoStaleReads, text);
         }
@@ -180,7 +177,7 @@ impl Sim {
     fn send_candidacy(&mut self, from: NodeId) {
         let is_stopping = self.members[place_of(from)].machine.is_stopping;
         if let Some(view) = self.node(from)
-            && let Some((leader, candidacy)) = candidacy(view, is_stopping)
+            && let Some((leader, candidacy)) = view.candidacy(is_stopping)
             && self.hear(from, leader).is_some()
         {
             self.notify(leader, NodeInput::Candidacy { from, candidacy });
@@ -241,9 +238,9 @@ impl Sim {
         let mut report = PeerReport::new(peer);
         report.clock_ahead = self.clock(peer).0.checked_signed_diff(self.clock(to).0);
         report.memory_share = self.share_of(peer);
-        report.lacks_room = verdicts(view).is_disk_nearly_full;
-        report.is_corrupt = snapshot_health(view).mismatch.is_some();
-        let rejected = rejected_snapshot(view).filter(|(from, _)| *from == to);
+        report.lacks_room = view.verdicts().is_disk_nearly_full;
+        report.is_corrupt = view.snapshot_health().mismatch.is_some();
+        let rejected = view.rejected_snapshot().filter(|(from, _)| *from == to);
         report.rejected = rejected.map(|(_, index)| index);
         Some(report)
     }

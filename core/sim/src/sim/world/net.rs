@@ -398,8 +398,7 @@ impl Net {
         Packet::new(self.next_id(), from, to, now, arrives, cargo)
     }
 
-    fn add(&mut self, mut flight: Packet) {
-        flight.compat.clear();
+    fn add(&mut self, flight: Packet) {
         if flight.arrives != Time::NEVER {
             self.arrivals.insert((flight.arrives, flight.id));
         }

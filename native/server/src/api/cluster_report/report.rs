@@ -7,7 +7,7 @@ use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
 use otterkeeper_api::status::{Lifecycle, Summary};
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::internal::{Unfit, unfitness, verdicts};
+use otterkeeper_node::internal::Unfit;
 use otterkeeper_node::members::MemberRole;
 use otterkeeper_node::node::{PeerState, View};
 use otterkeeper_node::raft::note::{Role, RoleReason};
@@ -76,9 +76,9 @@ fn of_node(peers: &Peers, node: &NodeHandle, status: Summary) -> Report {
         reads: Some(totals.reads),
         writes: Some(totals.writes.all),
         syncs: Some(totals.syncs.all),
-        disk_nearly_full: Some(verdicts(view).is_disk_nearly_full),
-        only_deletes: Some(verdicts(view).only_deletes),
-        unfit: Some(unfitness(view).into_iter().map(unfit_name).collect()),
+        disk_nearly_full: Some(view.verdicts().is_disk_nearly_full),
+        only_deletes: Some(view.verdicts().only_deletes),
+        unfit: Some(view.unfitness().into_iter().map(unfit_name).collect()),
         status: Some(Box::new(status)),
         links: links(&view, peers),
         changes: Some(changes),

@@ -78,7 +78,7 @@ pub(super) async fn run(
         let opens_all = own_port.is_some() || monitor.opens_commands();
         let is_open = monitor.allows(word) || opens_all && !stays_closed;
         // Before the cluster is formed there is nothing to hide.
-        if !may_see_all && !is_open && site.hub.get().is_some() {
+        if !may_see_all && !is_open && site.node.get().is_some() {
             let why = format!("{word} is not allowed by --four-letter-words");
             return Answer::Ready(StatusCode::FORBIDDEN, json!({ "error": why }));
         }
@@ -133,7 +133,7 @@ fn answer_from_disk(name: &str, word: &str, site: &Site, monitor: &Monitor) -> O
         "last_snapshot" => {
             let data = facts()?.conf.data;
             let last = site
-                .hub
+                .node
                 .get()?
                 .with_view(|view| Some(view.snapshot()?.last));
             Box::new(move || ensemble::last_snapshot(last, data.as_ref()))
@@ -148,10 +148,10 @@ fn answer(name: &str, word: &str, site: &Site, monitor: &Monitor) -> Option<Valu
         "environment" | "system_properties" => return Some(fields::environment()),
         // Nothing is traced.
         "get_trace_mask" => return Some(json!({ "tracemask": 0 })),
-        "zabstate" => return Some(site.hub.get()?.with_view(ensemble::zabstate)),
+        "zabstate" => return Some(site.node.get()?.with_view(ensemble::zabstate)),
         _ => monitor.reset(word),
     }
-    let (node, facts) = (site.hub.get()?, monitor.facts(word)?);
+    let (node, facts) = (site.node.get()?, monitor.facts(word)?);
     Some(match name {
         "leader" => node.with_view(ensemble::leader),
         "observers" => node.with_view(ensemble::observers),

@@ -36,7 +36,7 @@ impl Limits {
     }
 
     pub(super) fn node(&self) -> Option<&NodeHandle> {
-        self.site.as_ref()?.hub.get()
+        self.site.as_ref()?.node.get()
     }
 
     /// Counts a request from this address and certificate, unless that would exceed a limit.

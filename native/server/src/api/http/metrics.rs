@@ -7,7 +7,6 @@ mod zookeeper;
 use core::fmt::{Display, Write};
 use core::time::Duration;
 
-use otterkeeper_node::internal::{disconnected, verdicts};
 use otterkeeper_node::node::View;
 use otterkeeper_node::raft::note::Role;
 use otterkeeper_node::service::quota::{Limits, Usage};
@@ -51,7 +50,7 @@ pub(super) fn metrics_of(
     process(site, &mut metrics);
     upkeep::put(&mut metrics);
     upkeep::put_damage(&mut metrics);
-    if let Some(node) = site.hub.get() {
+    if let Some(node) = site.node.get() {
         counters(node, &mut metrics);
         health::put(node, &site.peers, failure_tolerance, &mut metrics);
         upkeep::put_connections(node, &site.peers, &mut metrics);
@@ -121,7 +120,7 @@ fn process(site: &Site, metrics: &mut Metrics) {
     let verdicts = site
         .peers
         .lifecycle()
-        .with_view(|view| verdicts(view).clone());
+        .with_view(|view| view.verdicts().clone());
     let verdicts = verdicts.unwrap_or_default();
     for (kind, name, help, value) in [
         (
@@ -241,8 +240,8 @@ fn process(site: &Site, metrics: &mut Metrics) {
             metrics.sample(name, &labels, count(incident));
         }
     }
-    let counts = |node: &NodeHandle| node.with_view(|view| disconnected(view).to_vec());
-    for (reason, count) in by_reason(&site.hub.get().map(counts).unwrap_or_default()) {
+    let counts = |node: &NodeHandle| node.with_view(|view| view.disconnected().to_vec());
+    for (reason, count) in by_reason(&site.node.get().map(counts).unwrap_or_default()) {
         metrics.sample(name, &format!("{{reason=\"{reason}\"}}"), count);
     }
 }

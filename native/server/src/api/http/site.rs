@@ -33,8 +33,7 @@ pub struct Site {
     /// Limit on the size of a client request in bytes.
     pub request_bytes: u32,
     /// Handle of the node. Absent until the cluster has been formed.
-    #[doc(alias = "node")]
-    pub hub: core::cell::OnceCell<NodeHandle>,
+    pub node: core::cell::OnceCell<NodeHandle>,
 }
 
 /// Limit on the calls from HTTP handlers that wait for the driver's thread. Further handlers wait to send
@@ -151,7 +150,7 @@ pub(super) fn stopping() -> Refusal {
 pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     check_loaded(site)?;
     let node = site
-        .hub
+        .node
         .get()
         .ok_or_else(|| Refusal::unavailable(not_formed(site)))?;
     if node.is_leaving() {
@@ -171,7 +170,7 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
 
 /// Fails while a member is loading its data.
 pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
-    if site.hub.get().is_none()
+    if site.node.get().is_none()
         && site.peers.lifecycle().cluster().is_some()
         && !matches!(
             site.peers.lifecycle().status().phase,

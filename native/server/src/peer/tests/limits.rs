@@ -22,6 +22,7 @@ use tokio_tungstenite::{WebSocketStream, accept_async};
 use super::{append, listeners, member};
 use crate::driver::Transport;
 use crate::driver::budget::Budget;
+use crate::internal::plain_peers;
 use crate::net::stream::Stream;
 use crate::peer::wire::frames::Socket;
 use crate::peer::wire::handshake::{
@@ -42,7 +43,7 @@ fn run(test: impl AsyncFnOnce(&Path)) {
 fn passive(path: &Path, id: u64, members: &BTreeMap<NodeId, String>) -> Peers {
     let data = DataDir::lock(&path.join(id.to_string())).unwrap();
     let identity = data.identity(NodeId(id)).unwrap();
-    Peers::new(identity, data, members, false, String::new())
+    plain_peers(identity, data, members).unwrap()
 }
 
 async fn until(holds: impl Fn() -> bool) {
@@ -61,7 +62,7 @@ async fn pair(path: &Path) -> (Peers, impl AsyncFn(LaneKind) -> Socket<Stream>) 
         dialled.unwrap().1
     };
     let first = dial(LaneKind::Control).await;
-    one.formed().await.unwrap();
+    one.lifecycle().formed().await.unwrap();
     drop(first);
     (one, dial)
 }

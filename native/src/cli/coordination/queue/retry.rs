@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use otterkeeper_client::internal::{Retry, RetryEvent, closed};
+use otterkeeper_client::internal::{Retry, RetryEvent};
 use otterkeeper_client::unique;
 use otterkeeper_node::request::Error;
 use serde_json::json;
@@ -40,7 +40,7 @@ async fn retry(session: &Session<'_>, path: &str) -> Result<(), Failure> {
                 let why = format!("{cause}; moved {moved} back before that, and lost none");
                 return Err(session.refuse(error, &why));
             }
-            None => return Err(closed(&session.client).into()),
+            None => return Err(session.client.closed().into()),
         }
     }
     // Otherwise a misspelt name would look like success.

@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use otterkeeper_client::EntryGuard;
-use otterkeeper_client::internal::{Lease, lease};
+use otterkeeper_client::internal::Lease;
 use otterkeeper_node::request::Error;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -65,7 +65,7 @@ pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
             show(session, entry.value(), about)?;
             return finish(entry, &mut signals).await;
         }
-        let lease = (!args.warn).then(|| lease(&session.client));
+        let lease = (!args.warn).then(|| session.client.lease());
         if let Err(undone) = work(&args.command, args.job, lease, &mut entry, &mut signals).await {
             let fate = put_back(entry, args.set_aside && undone.has_failed).await?;
             let program = args.command[0].to_string_lossy();

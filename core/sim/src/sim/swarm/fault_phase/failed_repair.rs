@@ -2,8 +2,6 @@
 
 use alloc::format;
 
-use otterkeeper_node::internal::snapshot_health;
-
 use super::{FaultPhase, Flow, Over, Phase, SET_UP, WRITER};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
@@ -18,7 +16,11 @@ impl FaultPhase<'_> {
         let elsewhere = others.max().unwrap_or(victim);
         self.open_clients(victim, elsewhere)?;
 
-        let health = move |sim: &Sim| sim.node(victim).map(snapshot_health).unwrap_or_default();
+        let health = move |sim: &Sim| {
+            sim.node(victim)
+                .map(|view| view.snapshot_health())
+                .unwrap_or_default()
+        };
         for _ in 0..2 {
             let before = health(self.sim);
             let sound_parts = self.rng.below(4) as u32;

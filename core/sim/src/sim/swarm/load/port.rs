@@ -12,7 +12,6 @@ use otterkeeper_node::flow::{
     AccountId, Accounts, Action, Input, LengthCheck, Liveness, LongRequests, Output, Paused,
     Pipelines, check_length,
 };
-use otterkeeper_node::internal::{held_events, is_admitted};
 
 use super::client::{Client, TIMEOUT};
 use super::{TICK, WORK_PER_TICK};
@@ -174,7 +173,7 @@ impl Port {
     }
 
     fn enforce(&mut self, now: Time, view: View<'_>, clients: &mut [Client]) {
-        let held = held_events(view).iter();
+        let held = view.held_events().iter();
         let held = held.filter(|(id, _)| self.conns.contains_key(id));
         self.accounts.count_held(now, || {
             held.map(|(id, bytes)| (AccountId(id.0), *bytes)).collect()
@@ -248,7 +247,7 @@ impl Port {
                 self.inputs.push(NodeInput::LongRequest);
                 break;
             }
-            match check_length(length, &conn.window, || is_admitted(view, id)) {
+            match check_length(length, &conn.window, || view.is_admitted(id)) {
                 LengthCheck::Allowed => {}
                 LengthCheck::Undecided => break,
                 LengthCheck::TooLong(_) => {

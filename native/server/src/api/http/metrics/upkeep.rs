@@ -3,7 +3,6 @@
 use core::time::Duration;
 use std::time::SystemTime;
 
-use otterkeeper_node::internal::snapshot_health;
 use otterkeeper_node::node::View;
 
 use super::Metrics;
@@ -82,7 +81,7 @@ pub(super) fn put_memory(budget: Budget, view: View<'_>, metrics: &mut Metrics) 
     metrics.put("gauge", "tree_full", help, u8::from(memory.is_full()));
     let help =
         "Time for which writes waited for a snapshot, because the log had filled its memory.";
-    let held_back = Duration::from_micros(snapshot_health(view).held_back.0).as_secs_f64();
+    let held_back = Duration::from_micros(view.snapshot_health().held_back.0).as_secs_f64();
     metrics.put("counter", "writes_held_back_seconds_total", help, held_back);
 }
 

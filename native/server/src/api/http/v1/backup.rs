@@ -6,7 +6,6 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_node::internal::has_every_write;
 use otterkeeper_node::request::Request;
 use serde::Deserialize;
 
@@ -44,7 +43,7 @@ pub(in crate::api::http) async fn backup(
     let caller = Caller::new(&site, &arrival, &headers)?;
     let (meta, machine) = on_node(&site, async move |_, node| {
         // A session writes to the log, and on a failing disk that would end the last good copy.
-        let spares_disk = Damage::is_repairing() && node.with_view(has_every_write);
+        let spares_disk = Damage::is_repairing() && node.with_view(|view| view.has_every_write());
         if !old && !spares_disk {
             // After this, the server has everything that was acknowledged before the request.
             let mut visit = Visit::open(node.clone(), caller).await?;

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
-use otterkeeper_node::internal::{awaited_voters, is_outcome_unknown};
+use otterkeeper_node::internal::is_outcome_unknown;
 use otterkeeper_node::lifecycle::ChangeCheck;
 use otterkeeper_node::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
@@ -100,7 +100,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
             && settled.member(*id).map(seat) != wanted.member(*id).map(seat)
     });
     // A learner that is still copying is no reason to worry, and its progress is shown instead.
-    let mut unreachable = awaited_voters(view);
+    let mut unreachable = view.awaited_voters();
     unreachable.retain(|id| settled.voters().any(|voter| voter == *id));
     let describe = |id: NodeId| {
         let progress = wanted.member(id).and(view.copy_progress(id));

@@ -11,7 +11,6 @@ use otterkeeper_api::status::{MemberStatus, Mirror, Status, Subtree, Summary, Wa
 use otterkeeper_api::{Decimal, legacy};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
-use otterkeeper_node::internal::{leader_priority, verdicts};
 use otterkeeper_node::lifecycle::Phase;
 use otterkeeper_node::node::View;
 use otterkeeper_node::service::tree::Tree;
@@ -125,7 +124,7 @@ pub(in crate::api::http) async fn show(
     loaded(&site).await?;
     let viewer = Viewer::of(&site, &arrival, &headers).await?;
     site.get(move |site| {
-        Json(match site.hub.get() {
+        Json(match site.node.get() {
             Some(node) => Status::Member(Box::new(
                 node.with_view(|view| of_member(site, node, view, viewer)),
             )),
@@ -200,7 +199,7 @@ fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> 
         id: Some(view.id().server_id()),
         role: role_name(view.role()),
         leader: view.leader().map(NodeId::server_id),
-        leader_priority: Some(leader_priority(view)),
+        leader_priority: Some(view.leader_priority()),
         change_pending: machine.members().pending().is_some(),
         pending: members::pending(view),
         peers_reached: peers.reached(),
@@ -214,8 +213,8 @@ fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> 
         quotas_exceeded: quotas_exceeded(machine.tree()),
         config_writers: config_acl::writers(machine, viewer.is_admin),
         requires_login: Some(!view.settings().enforce_auth.is_empty()),
-        disk_nearly_full: verdicts(view).is_disk_nearly_full,
-        only_deletes: verdicts(view).only_deletes,
+        disk_nearly_full: view.verdicts().is_disk_nearly_full,
+        only_deletes: view.verdicts().only_deletes,
         memory: Some(memory),
         supersedes: peers.lifecycle().look(|lifecycle, _| {
             lifecycle
@@ -260,7 +259,7 @@ pub(in crate::api::http) async fn show_older(
         };
         // A removed member may still be in the peer list.
         let was_removed = |id| {
-            site.hub.get().is_some_and(|node| {
+            site.node.get().is_some_and(|node| {
                 node.with_view(|view| {
                     view.machine().members().was_removed(id)
                         && view.configuration().member(id).is_none()
@@ -272,7 +271,7 @@ pub(in crate::api::http) async fn show_older(
             .filter(|(id, _)| !was_removed(*id))
             .map(address)
             .collect();
-        match site.hub.get() {
+        match site.node.get() {
             Some(node) => {
                 Json(node.with_view(|view| in_older_shape(site, node, view, viewer, other_members)))
                     .into_response()
