@@ -1,16 +1,30 @@
 //! What each release left behind still works. `tests/released/README.md` lists the fixtures and how they were made.
 
-pub(crate) mod data;
+mod data;
 mod golden;
+mod programs;
 mod rolling;
 mod runs;
-mod swap;
 mod traces;
 mod upgrade;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use otterkeeper_tests::process::{Cluster, wait_until};
+
+use crate::server::lifecycle::get;
+
+/// The feature level to which older clusters rise by themselves.
+const LEVEL: u64 = 5;
+
+#[track_caller]
+fn wait_for_level(cluster: &Cluster, number: usize, level: u64) {
+    let what = format!("member {} is at level {level}", cluster.member(number).id);
+    let current = || get(cluster, number, "/api/v1/status")["feature_level"].take();
+    wait_until(&what, current, |current| *current == level);
+}
 
 /// The path of a fixture.
 fn path(name: &str) -> PathBuf {

@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.6
+    app.kubernetes.io/version: 0.2.0
 spec:
   # As many as the cluster can spare, but at least one so that nodes can be drained.
   maxUnavailable: 1
@@ -31,10 +31,10 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.6
+    app.kubernetes.io/version: 0.2.0
 data:
   REPLICAS: "3"
-  TEMPLATE: "aafc258c3a9ef1368ac39709b4c5097e0bcca931b478e50e6ae9045834cbc3dc"
+  TEMPLATE: "095329cc59278a98ae7981f5ab2ba5b7e375f0faac927a003b80e8e905d0e146"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml
@@ -47,7 +47,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.6
+    app.kubernetes.io/version: 0.2.0
 spec:
   selector: { app: otterkeeper }
   ports:
@@ -65,7 +65,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.6
+    app.kubernetes.io/version: 0.2.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -84,7 +84,7 @@ metadata:
     app.kubernetes.io/instance: otterkeeper
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: otterkeeper
-    app.kubernetes.io/version: 0.1.6
+    app.kubernetes.io/version: 0.2.0
   annotations:
     otterkeeper/tls: disabled
 spec:
@@ -104,7 +104,7 @@ spec:
         app.kubernetes.io/instance: otterkeeper
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: otterkeeper
-        app.kubernetes.io/version: 0.1.6
+        app.kubernetes.io/version: 0.2.0
     spec:
       affinity:
         podAntiAffinity:
@@ -130,7 +130,7 @@ spec:
           secret: { secretName: "otterkeeper" }
       containers:
         - name: otterkeeper
-          image: "otterkeeper:0.1.6"
+          image: "otterkeeper:0.2.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -22,6 +22,8 @@ from servers import start
 ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy/helm/otterkeeper"
 SERVER = os.environ["OTTERKEEPER_BIN"]
+# The tag of the image that has the last release's server.
+RELEASE = "0.1.6"
 SUBNET = random.randrange(16, 250)
 ADDRESSES = (f"127.{SUBNET}.{number // 250}.{number % 250 + 1}" for number in itertools.count())
 
@@ -132,9 +134,8 @@ class Container:
         return data.get(source["key"]) if source.get("optional") else data[source["key"]]
 
     def mount(self):
-        program = SERVER
-        if (tag := self.spec["image"].split(":")[-1]) in ["0.1.2", "0.1.3", "0.1.4", "0.1.5"]:
-            program = Path(os.environ["OTTERKEEPER_RELEASES"]) / f"otterkeeper-{tag}"
+        is_release = self.spec["image"].endswith(f":{RELEASE}")
+        program = os.environ["OTTERKEEPER_RELEASE"] if is_release else SERVER
         command = "bwrap --die-with-parent --proc /proc --dev /dev --chdir /".split()
         for folder in ["/usr", "/bin", "/lib", "/lib64"]:
             command += ["--ro-bind-try", folder, folder]

@@ -233,7 +233,10 @@ def includes(now, then):
     return now == then or "\n" in str(then)
 
 
-@pytest.mark.parametrize(("version", "other"), [("0.1.3", {"tolerations": []}), ("0.1.4", {"ipv6": False})])
+@pytest.mark.parametrize(
+    ("version", "other"),
+    [("0.1.3", {"tolerations": []}), ("0.1.4", {"ipv6": False}), ("0.1.6", {"settings": {}})],
+)
 def test_the_values_of_a_release_keep_their_effect(version, other):
     folder = ROOT / "tests/released" / version
     values = yaml.safe_load((folder / "values.yaml").read_text())

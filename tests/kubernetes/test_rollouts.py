@@ -1,10 +1,11 @@
 """Changes to a running cluster, under a real control plane: `cargo xtask test kubernetes`."""
 
+import os
 import re
 import time
 
 import pytest
-from container import wait_until
+from container import RELEASE, wait_until
 from control_plane import ControlPlane
 from installation import NAME, Installation, manual
 from kazoo.client import KazooClient
@@ -73,7 +74,7 @@ def test_repairing_an_install_and_reinstalling(site):
 
 
 def test_a_new_image_and_new_secrets(site):
-    site.start_with_tls("image.tag=0.1.2", 3)
+    site.start_with_tls(f"image.tag={RELEASE}", 3)
     old = site.kubelet.node.secret(NAME)
     with site.change("a new image, with the cluster ID", 3, stops=3):
         site.upgrade(f"image.tag=,clusterId={site.cluster}")
@@ -134,22 +135,6 @@ def test_tls_backups_and_a_restore(site):
     client.stop()
 
 
-def test_adopting_the_manifest_of_0_1_2(site):
-    secret, _ = manual("Without Helm")
-    site.sh(f"{secret}git show b7afb89:deploy/kubernetes/otterkeeper.yaml | kubectl apply -f -")
-    site.start_workload(3)
-    site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
-    site.settle(5)
-    [steps] = manual("From the manifest of 0.1.2")
-    with site.change("adopt five members of 0.1.2", 5, stops=5):
-        assert "replicas=5" in site.sh(steps.replace('"$replicas"', "3"), fails=True)
-        site.sh(steps)
-    assert site.container().env["OTTERKEEPER_PEER"].count("ws://") == 5
-    site.container().exec("otterkeeper cluster raise-level")
-    with site.change("grow from 5 to 7", 7, stops=0):
-        site.upgrade("replicas=7")
-
-
 def test_applying_the_plain_manifest_after_scaling(site):
     secret, apply = manual("Without Helm")
     site.sh(secret + apply)
@@ -157,6 +142,7 @@ def test_applying_the_plain_manifest_after_scaling(site):
     with site.change("apply after kubectl scale", 3, stops=2, removed=[3, 4]):
         site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
         wait_until("the pod refuses to join", lambda: "raise the chart's" in site.logs("4"))
+        assert "replicas=5" in site.sh(f"helm install {NAME} deploy/helm/otterkeeper", fails=True)
         site.sh(apply)
 
 
@@ -186,14 +172,13 @@ def test_an_upgrade_waits_for_a_missing_pod(site):
         site.sh(manual("Enlarge the volumes")[0])
 
 
-@pytest.mark.parametrize(("version", "commit"), [("0.1.3", "78303f2"), ("0.1.4", "973b93a4"), ("0.1.5", "1c031226")])
-def test_upgrading_the_chart_of_a_release(site, tmp_path, version, commit):
+def test_upgrading_the_chart_of_the_last_release(site):
     hosts = [NAME, f"*.{NAME}-members.{site.namespace}.svc.cluster.local"]
     authority = site.create_tls_secret(hosts + [f"{NAME}-{pod}.{NAME}-members" for pod in range(3)])
-    site.sh(f"""git archive {commit} deploy/helm | tar -xC {tmp_path}
-        helm install {NAME} {tmp_path}/deploy/helm/otterkeeper --set tls.secretName={NAME}-tls""")
+    chart = os.environ["OTTERKEEPER_OLD_MANUAL"] + "/deploy/helm/otterkeeper"
+    site.sh(f"helm install {NAME} {chart} --set tls.secretName={NAME}-tls")
     site.start_workload(3, authority)
-    with site.change(f"upgrade the chart of {version}, with TLS", 3, stops=3):
+    with site.change(f"upgrade the chart of {RELEASE}, with TLS", 3, stops=3):
         site.sh(f"helm upgrade {NAME} deploy/helm/otterkeeper --reuse-values")
     assert "any one member may stop" in site.logs("check-rollout")
     with site.change("switch to qualified names", 3, stops=3):

@@ -1,9 +1,11 @@
 // The npm package, installed from its tarball outside of the checkout (docs/testing.md).
 
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { describe, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { brotliCompressSync } from "node:zlib";
 import { app, handover, install, run, secureSettings, stage, start, tool } from "./support.mjs";
 
@@ -17,9 +19,17 @@ const GUIDE = "docs/getting-started.md";
 const secure = await secureSettings();
 const node = process.execPath;
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
-const blocks = (page, language) =>
-  Array.from(read(page).matchAll(new RegExp("```" + language + "\n(.*?)```", "gs")), (it) => it[1]);
+const readOld = (path) => readFileSync(join(tool("OLD_MANUAL"), path), "utf8");
+const blocks = (page, language, from = read) =>
+  Array.from(from(page).matchAll(new RegExp("```" + language + "\n(.*?)```", "gs")), (it) => it[1]);
+/** What `pick` finds in today's manual and, if that differs, in the last release's. */
+function versions(pick) {
+  const [today, old] = [pick(read), pick(readOld)];
+  return isDeepStrictEqual(today, old) ? [today] : [today, old];
+}
 const save = (name, text) => (writeFileSync(join(app, name), text), name);
+// Node caches modules by name, and some tests run at the same time.
+const saveModule = (text) => save(`${randomUUID()}.mjs`, text);
 
 const isMasterSample = (sample) => sample.includes("rejoin: true");
 
@@ -67,12 +77,12 @@ for (const runtime of [node, "chromium", ...others]) {
     assert.equal((await run(runtime, [save("turns.mjs", script)])).stdout.trim(), "0");
   });
   test(`the kit finds the missing fencing check in ${name}`, async () => {
-    const example = save(
-      "fencing.mjs",
-      readFileSync(join(app, "node_modules/otterkeeper/examples/fencing.mjs")),
-    );
-    await assert.rejects(run(runtime, [example]), /a deposit was lost/);
-    await run(runtime, [example, "--fixed"]);
+    const packaged = readFileSync(join(app, "node_modules/otterkeeper/examples/fencing.mjs"), "utf8");
+    for (const text of new Set([packaged, readOld("web/client/examples/fencing.mjs")])) {
+      const example = save("fencing.mjs", text);
+      await assert.rejects(run(runtime, [example]), /a deposit was lost/);
+      await run(runtime, [example, "--fixed"]);
+    }
   });
 }
 
@@ -101,13 +111,14 @@ staged(
 );
 
 test("it has strict types, bundles without setup, and stays within 150 kB", async () => {
-  save("first.ts", blocks(GUIDE, "js")[0]);
+  const firsts = versions((from) => blocks(GUIDE, "js", from)[0]);
+  const files = firsts.map((sample, index) => save(`first-${index}.ts`, sample));
   // As in Node's own declarations.
   save("process.d.ts", "declare const process: { env: Record<string, string | undefined> };");
   await run(node, [
     join(tool("TYPESCRIPT"), "bin/tsc"),
     ..."--strict --noEmit --module nodenext --target es2022".split(" "),
-    ...["types.ts", "first.ts", "process.d.ts"],
+    ...["types.ts", ...files, "process.d.ts"],
   ]);
   const { stdout } = await run(tool("ESBUILD"), ["--bundle", "--format=esm", "scenarios.mjs"]);
   assert.ok(brotliCompressSync(stdout).length <= 150_000);
@@ -136,30 +147,47 @@ test("failures name their cause on the oldest and the newest Node", async () => 
     await run(runtime, ["failures.mjs", tool("BIN")]);
 });
 
-staged("the manual's samples run", async (stage) => {
-  for (const [index, sample] of blocks("docs/javascript.md", "js").entries()) {
-    // It never ends, and has a test of its own.
-    if (isMasterSample(sample)) continue;
-    const whole = sample.includes("import ")
-      ? sample
-      : `import { connect } from "otterkeeper";
-      const client = await connect({ servers: process.env.SERVERS });
-      const save = async (what, { token }) => { if (!(token > 0n)) throw new Error("no token"); };
-      ${sample}
-      await client.close();`;
-    await run(node, [save(`sample-${index}.mjs`, whole)], { SERVERS: stage.addresses.http.join() });
+/** Runs a test on its own servers for each version of a sample. */
+function stagedWith(samples, name, body, settings) {
+  for (const [index, sample] of samples.entries()) {
+    const title = index === 0 ? name : `${name}, as in the last release`;
+    staged(title, (stage) => body(stage, sample), settings);
   }
-});
+}
 
-staged("the README's lock runs", async ({ addresses }) => {
-  const [sample] = blocks("README.md", "js");
-  const file = save("readme.mjs", sample.replace("127.0.0.1:8080", addresses.http.join()));
-  assert.match((await run(node, [file])).stdout, /fencing token \d+/);
-});
+const javascript = (from) => blocks("docs/javascript.md", "js", from);
 
-staged(
+stagedWith(
+  // The master never ends, and has a test of its own.
+  versions((from) => javascript(from).filter((sample) => !isMasterSample(sample))),
+  "the manual's samples run",
+  async (stage, samples) => {
+    for (const [index, sample] of samples.entries()) {
+      const whole = sample.includes("import ")
+        ? sample
+        : `import { connect } from "otterkeeper";
+        const client = await connect({ servers: process.env.SERVERS });
+        const save = async (what, { token }) => { if (!(token > 0n)) throw new Error("no token"); };
+        ${sample}
+        await client.close();`;
+      await run(node, [save(`sample-${index}.mjs`, whole)], { SERVERS: stage.addresses.http.join() });
+    }
+  },
+);
+
+stagedWith(
+  versions((from) => blocks("README.md", "js", from)[0]),
+  "the README's lock runs",
+  async ({ addresses }, sample) => {
+    const file = save("readme.mjs", sample.replace("127.0.0.1:8080", addresses.http.join()));
+    assert.match((await run(node, [file])).stdout, /fencing token \d+/);
+  },
+);
+
+stagedWith(
+  versions((from) => javascript(from).find((sample) => sample.includes("client.work("))),
   "the manual's worker survives a rate limit, quotas and a killed leader",
-  async (stage) => {
+  async (stage, sample) => {
     const { QUEUE, underPressure } = await import(join(app, "pressure.mjs"));
     const command = (...words) =>
       run(tool("BIN"), [...words, "--server", stage.addresses.http[0]]);
@@ -167,21 +195,23 @@ staged(
       await command("create", "--parents", `${QUEUE}/${folder}`);
       await command("quota", "set", `${QUEUE}/${folder}`, "--hard-count", count);
     }
-    const sample = blocks("docs/javascript.md", "js").find((it) => it.includes("client.work("));
     const [worker] = sample.split("\n\n");
     const module = `export default (client, save) => { ${worker} return working; };`;
-    await underPressure(stage, (await import(join(app, save("worker.mjs", module)))).default);
+    await underPressure(stage, (await import(join(app, saveModule(module)))).default);
   },
   { OTTERKEEPER_CONFIG: secure, OTTERKEEPER_REQUESTS_PER_SECOND: "40" },
 );
 
 describe("workers that wait for a session to expire", { concurrency: true }, () => {
-  staged("only the manual's master works, through a killed leader and a frozen master", async (stage) => {
-    const { failOver } = await import(join(app, "masters.mjs"));
-    const sample = blocks("docs/javascript.md", "js").find(isMasterSample);
-    assert.ok(sample.trim().split("\n").length <= 10);
-    await failOver(stage, sample, (program) => start(node, [save("master.mjs", program)], {}, "ignore"));
-  });
+  stagedWith(
+    versions((from) => javascript(from).find(isMasterSample)),
+    "only the manual's master works, through a killed leader and a frozen master",
+    async (stage, sample) => {
+      const { failOver } = await import(join(app, "masters.mjs"));
+      assert.ok(sample.trim().split("\n").length <= 10);
+      await failOver(stage, sample, (program) => start(node, [saveModule(program)], {}, "ignore"));
+    },
+  );
 
   staged("a job that blocks the event loop is finished, or reported if it goes back", async (stage) => {
     await run(node, ["blocking.mjs", stage.addresses.http.join(), tool("BIN")]);
@@ -193,28 +223,34 @@ for (const [language, program] of [
   ["python", tool("PYTHON")],
   ["rust", tool("SAMPLE")],
 ]) {
-  staged(`the first lock in ${language} survives a killed leader`, async ({ addresses, dev }) => {
-    const [sample] = blocks(GUIDE, language);
-    if (language === "rust")
-      assert.ok(read("native/client/examples/getting_started.rs").endsWith(sample));
-    const file = save(
-      `lock.${language}`,
-      sample.replace(/127.0.0.1:2181[^"]*/, addresses.zk.join()),
-    );
-    const { lines, exited } = start(program, [file], { OTTERKEEPER_SERVER: addresses.http.join() });
-    const tokens = [];
-    for await (const line of lines) {
-      if (tokens.push(/token (\d+)$/.exec(line)[1]) === 2) await dev("kill", "leader");
-    }
-    assert.deepEqual([await exited, tokens.length, new Set(tokens).size], [0, 10, 1]);
-  });
+  const samples = versions((from) => blocks(GUIDE, language, from)[0]);
+  stagedWith(
+    // tests/released/programs.rs compiles and runs the last release's Rust.
+    language === "rust" ? samples.slice(0, 1) : samples,
+    `the first lock in ${language} survives a killed leader`,
+    async ({ addresses, dev }, sample) => {
+      if (language === "rust")
+        assert.ok(read("native/client/examples/getting_started.rs").endsWith(sample));
+      const file = save(
+        `lock.${language}`,
+        sample.replace(/127.0.0.1:2181[^"]*/, addresses.zk.join()),
+      );
+      const { lines, exited } = start(program, [file], { OTTERKEEPER_SERVER: addresses.http.join() });
+      const tokens = [];
+      for await (const line of lines) {
+        if (tokens.push(/token (\d+)$/.exec(line)[1]) === 2) await dev("kill", "leader");
+      }
+      assert.deepEqual([await exited, tokens.length, new Set(tokens).size], [0, 10, 1]);
+    },
+  );
 }
 
 test("the pytest fixture has at most 15 lines, and expires a session", async () => {
-  const [, fixture, sample] = blocks(GUIDE, "python");
-  assert.ok(fixture.trim().split("\n").length <= 15);
-  save("conftest.py", fixture);
-  await run(tool("PYTHON"), ["-m", "pytest", save("test_expiry.py", sample)], {
-    PATH: dirname(tool("BIN")),
-  });
+  for (const [fixture, sample] of versions((from) => blocks(GUIDE, "python", from).slice(1))) {
+    assert.ok(fixture.trim().split("\n").length <= 15);
+    save("conftest.py", fixture);
+    await run(tool("PYTHON"), ["-m", "pytest", save("test_expiry.py", sample)], {
+      PATH: dirname(tool("BIN")),
+    });
+  }
 });

@@ -1,10 +1,12 @@
 //! Data of each release opens with the same contents: member directories, backups and exports.
 
-pub(crate) mod v0_1_2;
+mod v0_1_2;
 mod v0_1_3;
 mod v0_1_4;
 mod v0_1_5;
+mod v0_1_6;
 
+use core::ops::Range;
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 
@@ -25,13 +27,14 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 use super::{path, text, unpack};
+use crate::security::administrators::TOKEN;
 use crate::server::lifecycle::wait_for_state;
 
 /// The identity of the client that read everything.
 const ANN: &str = "ann:secret";
 
 /// The directories of a cluster that was killed while a session was open, and what that session had read.
-pub(crate) struct Fixture {
+pub(super) struct Fixture {
     /// Holds `members.tar.gz` and `read.txt`.
     folder: &'static str,
     members: [u64; 3],
@@ -52,13 +55,13 @@ const ORDINARY_0_1_1: Fixture = Fixture {
     port: 28_300,
     ..ORDINARY_0_1_0
 };
-const RESTORED_0_1_1: Fixture = Fixture {
+pub(super) const RESTORED_0_1_1: Fixture = Fixture {
     folder: "0.1.1/restored",
     members: [1, 2, 3],
     founders: 1,
     port: 28_500,
 };
-const MIRRORED_0_1_1: Fixture = Fixture {
+pub(super) const MIRRORED_0_1_1: Fixture = Fixture {
     folder: "0.1.1/mirrored",
     port: 28_700,
     ..RESTORED_0_1_1
@@ -74,32 +77,70 @@ impl Fixture {
         unpack(&format!("{}/members.tar.gz", self.folder), into);
     }
 
+    fn address(&self, offset: u64) -> String {
+        format!("127.0.0.1:{}", self.port + offset)
+    }
+
+    /// Whether its members start from the `zoo.cfg` of the servers that they have replaced.
+    fn is_swapped(&self) -> bool {
+        self.folder.ends_with("swapped")
+    }
+
     /// Unpacks the directories for servers that are not started yet. The listener reserves their ports.
-    pub(crate) fn prepare(&self) -> (TcpListener, Cluster) {
+    pub(super) fn prepare(&self) -> (TcpListener, Cluster) {
         let ports = lock_fixed_ports(self.port as u16);
-        let address = |offset| format!("127.0.0.1:{}", self.port + offset);
         let mut cluster = Cluster::prepare(0, &[]);
         self.unpack(cluster.folder());
-        cluster.set_addresses(&(1..=self.founders).map(address).collect::<Vec<_>>());
+        if self.is_swapped() {
+            cluster.set_flags(vec![
+                "--zoo-cfg=zookeeper/{id}/zoo.cfg".into(),
+                TOKEN.into(),
+                format!("--super-digest={}", digest_id(ANN)),
+            ]);
+        } else {
+            let founders = (1..=self.founders).map(|id| self.address(id));
+            cluster.set_addresses(&Vec::from_iter(founders));
+        }
         for id in self.members {
             let member = cluster.add(id);
-            (member.http, member.zk) = (address(id), address(100 + id));
+            (member.http, member.zk) = (self.address(id), self.address(100 + id));
             member.joins = self.founders < id;
         }
         (ports, cluster)
     }
 
-    /// Starts servers on the directories, and checks that each one serves the recorded tree.
+    /// Starts servers on the directories, and checks that each one reaches today's level and serves
+    /// the recorded tree. The last member stays down until the others do.
     fn serve(&self) -> (TcpListener, Cluster) {
         let (ports, mut cluster) = self.prepare();
-        cluster.run_all();
-        cluster.wait_all();
-        for number in 0..cluster.count() {
-            wait_for_state(&cluster, number, "member");
-            let mut session = self.resume(&cluster.member(number).http);
-            self.assert_same_answers(|request| Some(session.ask(request)));
-        }
+        self.start(&mut cluster, 0..2);
+        self.start(&mut cluster, 2..3);
         (ports, cluster)
+    }
+
+    fn start(&self, cluster: &mut Cluster, members: Range<usize>) {
+        let folder = cluster.folder().to_owned();
+        for number in members.clone() {
+            cluster.run_with(number, |command| command.current_dir(&folder));
+        }
+        for number in members {
+            wait_for_state(cluster, number, "member");
+            self.assert_served_by(cluster, number);
+        }
+    }
+
+    pub(super) fn assert_served_by(&self, cluster: &Cluster, number: usize) {
+        cluster.wait(number);
+        let mut session = self.resume(&cluster.member(number).http);
+        // 0.1.2 left this znode open after a swap, and later versions repair its ACL.
+        let is_repaired =
+            |request: &Value| self.is_swapped() && request["path"] == "/zookeeper/config";
+        self.assert_same_answers(|request| (!is_repaired(request)).then(|| session.ask(request)));
+    }
+
+    /// The server's answer to the recorded session.
+    pub(super) fn try_to_resume(&self, server: &str) -> Value {
+        Session::open(server).ask(&self.reconnect())
     }
 
     /// The request that resumes the recorded session.
@@ -201,6 +242,7 @@ fn data_directories_are_read_by_the_library() {
         ORDINARY_0_1_2,
         v0_1_3::ORDINARY,
         v0_1_4::ORDINARY,
+        v0_1_6::ORDINARY,
     ] {
         read_by_the_library(&fixture);
     }
@@ -303,6 +345,12 @@ fn members_of_0_1_0_continue() {
 }
 
 #[test]
+fn members_that_start_together_rise_from_level_1() {
+    let (_ports, mut cluster) = ORDINARY_0_1_0.prepare();
+    ORDINARY_0_1_0.start(&mut cluster, 0..3);
+}
+
+#[test]
 fn members_of_0_1_1_continue() {
     let (_ports, cluster) = ORDINARY_0_1_1.serve();
     assert_writes_continue(&ORDINARY_0_1_1, &cluster);
@@ -357,7 +405,7 @@ fn restore(archive: &str, source: &Fixture) {
 }
 
 fn assert_restored(server: &str, source: &Fixture) {
-    let answer = Session::open(server).ask(&source.reconnect());
+    let answer = source.try_to_resume(server);
     assert_eq!(answer["error"], "SESSION_EXPIRED");
     let mut session = Session::open(server);
     session.ask(&json!({ "op": "connect" }));

@@ -361,6 +361,25 @@ def pending(cluster: Cluster, out: Path) -> None:
     (out / "pending/revoked.json").write_text(json.dumps(revoked) + "\n")
 
 
+def promoting(cluster: Cluster, out: Path) -> None:
+    """In the cluster that 0.1.2 restored, at feature level 3, learner 4 is down and is to be promoted."""
+    cluster.port = 29_100
+    fixture = Path(__file__).parent / "0.1.2/restored/members.tar.gz"
+    subprocess.run(["tar", "-xzf", fixture, "-C", cluster.data], check=True)
+    cluster.start(1)
+    for member in (2, 3, 4):
+        cluster.start(member, "--join")
+    time.sleep(5)
+    cluster.run("cluster", "add", "4", f"ws://{cluster.http(4)}", "--learner")
+    cluster.servers[4].kill()
+    session = cluster.session()
+    # At this level, the leader would give up after a minute.
+    with subprocess.Popen([cluster.binary, "--server", cluster.http(1), "cluster", "promote", "4"]) as command:
+        time.sleep(3)
+        cluster.keep(session, [1, 2, 3], out / "promoting", "4")
+        command.kill()
+
+
 def stopped(cluster: Cluster, out: Path, source: Cluster) -> None:
     """Directories that serve nothing, each named after its state."""
     cluster.start(1, *cluster.peers())
@@ -551,6 +570,7 @@ def main() -> None:
         "provisional": lambda it: provisional(it, out, clusters["ordinary"]),
         "swapped": lambda it: swapped(it, out),
         "pending": lambda it: pending(it, out),
+        "promoting": lambda cluster: promoting(cluster, out),
         "stopped": lambda it: stopped(it, out, clusters["ordinary"]),
         "copied": lambda it: copied(it, out),
         "saved": lambda it: saved(it, out, classpath),

@@ -1,5 +1,5 @@
-//! Rolling upgrades: members of a release and of this tree serve in one cluster under load, while they are upgraded, downgraded
-//! and upgraded again. `OTTERKEEPER_RELEASES` names a folder with each release's server, such as `otterkeeper-0.1.0`.
+//! Rolling upgrades: members of the last release and of this version serve in one cluster.
+//! `OTTERKEEPER_RELEASE` names the release's server.
 
 use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use core::time::Duration;
@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::spawn;
 
-use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, binary, wait_until};
+use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::sleep;
-use zookeeper_client::{Acls, Client, CreateMode, CreateOptions, Error};
+use zookeeper_client::{Acls, CreateMode, CreateOptions, Error};
 
-use super::unpack;
+use super::{LEVEL, wait_for_level};
 use crate::server::lifecycle::{get, run, wait_for_state};
 use crate::zookeeper::foreign::secured;
 
@@ -23,10 +23,9 @@ const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyo
 const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
 const ROOT: &str = "/acknowledged";
 
-/// The server of a release.
-pub(super) fn release(version: &str) -> PathBuf {
-    let folder = std::env::var_os("OTTERKEEPER_RELEASES").expect("OTTERKEEPER_RELEASES is set");
-    Path::new(&folder).join(format!("otterkeeper-{version}"))
+fn release() -> PathBuf {
+    let server = std::env::var_os("OTTERKEEPER_RELEASE");
+    server.expect("OTTERKEEPER_RELEASE is set").into()
 }
 
 /// What the test and its writer share.
@@ -48,11 +47,8 @@ impl Load {
 
 /// Creates znodes until it is told to stop, then checks that each acknowledged one exists.
 /// Meanwhile it holds a lock, which a second client keeps trying to take.
-async fn write(servers: String, credentials: Option<Arc<Credentials>>, load: Arc<Load>) {
-    let connect = async || match &credentials {
-        Some(credentials) => secured(credentials).secure_connect(&servers).await,
-        None => Client::connect(&servers).await,
-    };
+async fn write(servers: String, credentials: Arc<Credentials>, load: Arc<Load>) {
+    let connect = async || secured(&credentials).secure_connect(&servers).await;
     let client = connect().await.expect("a session");
     client.create(ROOT, b"", &OPEN).await.expect("made");
     client
@@ -86,74 +82,46 @@ async fn write(servers: String, credentials: Option<Arc<Credentials>>, load: Arc
     assert!(alive.is_some(), "the session has lived all the time");
 }
 
-/// Stops each member in order, the leader last, and starts it as this binary.
-fn replace_all(cluster: &mut Cluster, binary: &Path, load: &Load) {
-    cluster.set_binary(binary);
-    let leader = cluster.wait_for_leader();
-    for number in [leader + 1, leader + 2, leader].map(|number| number % 3) {
-        cluster.stop(number);
-        cluster.run(number);
-        cluster.wait(number);
-        load.wait_for_more_writes();
-    }
-}
-
 fn replace(cluster: &mut Cluster, number: usize, binary: &Path) {
     cluster.stop(number);
     cluster.set_binary(binary);
     cluster.run(number);
 }
 
-fn level(cluster: &Cluster, number: usize) -> Option<u64> {
-    let (_, status) = http(&cluster.member(number).http, "GET", "/api/v1/status")?;
-    serde_json::from_str::<serde_json::Value>(&status).ok()?["feature_level"].as_u64()
-}
-
-/// Runs a command against the cluster. Returns whether it succeeded, and its output.
-fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
-    if cluster.is_secure() {
-        return cluster.credentials().run(&cluster.servers(), words);
+/// Restarts these members as this binary, one at a time.
+fn roll(cluster: &mut Cluster, members: &[usize], binary: &Path, load: &Load) {
+    for &number in members {
+        replace(cluster, number, binary);
+        cluster.wait(number);
+        load.wait_for_more_writes();
     }
-    let output = otterkeeper(&[words, &["--server", &cluster.servers()]].concat());
-    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    (output.status.success(), printed)
 }
 
-const RAISE: [&str; 2] = ["cluster", "raise-level"];
-
-fn assert_member_holds_level_back(cluster: &Cluster, number: usize) {
-    let (is_raised, output) = operate(cluster, &RAISE);
-    assert!(
-        !is_raised && output.contains(&format!("member {} did not confirm", number + 1)),
-        "{output}"
-    );
-    assert!(!operate(cluster, &["doctor"]).1.contains("raise-level"));
+fn leader_last(cluster: &Cluster) -> [usize; 3] {
+    let leader = cluster.wait_for_leader();
+    [leader + 1, leader + 2, leader].map(|number| number % 3)
 }
 
-/// The level has not risen by itself, and does on request.
-fn raise_level(cluster: &Cluster, old_level: u64, load: &Load) {
-    assert_eq!(level(cluster, cluster.wait_for_leader()), Some(old_level));
-    assert!(operate(cluster, &["doctor"]).1.contains("raise-level"));
-    let (is_raised, output) = operate(cluster, &RAISE);
-    assert!(is_raised, "{output}");
-    for number in 0..3 {
-        wait_until(
-            "the level is raised",
-            || level(cluster, number),
-            |it| *it == Some(FEATURE_LEVEL.into()),
-        );
-    }
-    load.wait_for_more_writes();
+/// Repeats a command of this version until it succeeds at a member of a secure cluster, and returns
+/// its output.
+#[track_caller]
+fn operate(cluster: &Cluster, number: usize, command: &str) -> String {
+    let words = Vec::from_iter(command.split(' '));
+    let attempt = || {
+        cluster
+            .credentials()
+            .run(&cluster.member(number).http, &words)
+    };
+    wait_until(command, attempt, |(has_succeeded, _)| *has_succeeded).1
 }
 
-/// Starts the members as a release, and checks that these steps lose no write and no session.
-fn under_load(mut cluster: Cluster, released: &Path, steps: impl FnOnce(&mut Cluster, &Load)) {
-    cluster.set_binary(released);
+/// Starts the members as the release, and checks that these steps lose no write and no session.
+fn under_load(mut cluster: Cluster, steps: impl FnOnce(&mut Cluster, &Load)) {
+    cluster.set_binary(&release());
     cluster.run_all();
     cluster.wait_all();
     let load = Arc::new(Load::default());
-    let credentials = cluster.is_secure().then(|| cluster.credentials());
-    let writing = write(cluster.zk_hosts(), credentials, Arc::clone(&load));
+    let writing = write(cluster.zk_hosts(), cluster.credentials(), Arc::clone(&load));
     let writer = spawn(move || {
         let runtime = Builder::new_current_thread().enable_all().build();
         runtime.expect("a runtime").block_on(writing);
@@ -164,9 +132,50 @@ fn under_load(mut cluster: Cluster, released: &Path, steps: impl FnOnce(&mut Clu
     writer.join().expect("nothing is lost");
 }
 
-/// `newest_level` is the highest feature level that the release supports.
-fn found_together_with(version: &str, newest_level: u64) {
-    let released = release(version);
+/// Runs this version's command line against a member of each version, which then takes the lead.
+fn administer(cluster: &Cluster, members: [usize; 2], load: &Load) {
+    for (number, other) in [(members[0], members[1]), (members[1], members[0])] {
+        let statuses = || {
+            let report = operate(cluster, number, "cluster status --json");
+            let report: Value = serde_json::from_str(&report).expect("it is JSON");
+            Vec::from_iter((0..3).map(|index| report["members"][index]["status"].clone()))
+        };
+        wait_until("all members are shown", statuses, |statuses| {
+            statuses
+                .iter()
+                .all(|status| status["voters"] == json!([1, 2, 3]))
+        });
+        let doctor = || operate(cluster, number, "doctor");
+        wait_until("all members count", doctor, |findings| {
+            findings.contains("tolerate losing 1 more")
+        });
+        operate(cluster, number, "cluster raise-level");
+        operate(cluster, other, &format!("cluster transfer {}", number + 1));
+        wait_until(
+            "it leads",
+            || cluster.leader(),
+            |leader| *leader == Some(number),
+        );
+        load.wait_for_more_writes();
+    }
+}
+
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn a_cluster_rolls_to_this_version_and_back() {
+    under_load(Cluster::prepare_secure(3, ""), |cluster, load| {
+        let [first, second, leader] = leader_last(cluster);
+        roll(cluster, &[first], binary(), load);
+        administer(cluster, [first, leader], load);
+        roll(cluster, &[second, leader], binary(), load);
+        roll(cluster, &leader_last(cluster), &release(), load);
+    });
+}
+
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
+    let released = release();
     for (two, third) in [(binary(), &*released), (&*released, binary())] {
         let mut cluster = Cluster::prepare(3, &[]);
         cluster.set_binary(two);
@@ -174,92 +183,17 @@ fn found_together_with(version: &str, newest_level: u64) {
         cluster.set_binary(third);
         cluster.run(2);
         run(&cluster, 2, "create /kept");
-        assert_eq!(level(&cluster, 2), Some(newest_level));
         cluster.wait_all();
-        let own = if two == binary() { 0 } else { 2 };
-        // Only a cluster that is founded at level 5 or above enforces the default budget.
-        assert_eq!(
-            get(&cluster, own, "/api/v1/status")["memory"]["enforced"],
-            newest_level >= 5
-        );
+        for number in 0..3 {
+            wait_for_level(&cluster, number, LEVEL);
+            let status = get(&cluster, number, "/api/v1/status");
+            assert_eq!(status["memory"]["enforced"], true);
+        }
         cluster.stop(2);
         cluster.wipe(2, false);
         cluster.run(2);
         wait_for_state(&cluster, 2, "waiting");
         run(&cluster, 0, "cluster replace 3");
         run(&cluster, 2, "get /kept");
-    }
-}
-
-/// For a release that would found a cluster at the newest level, which leaves nothing to raise. It
-/// starts on directories at level 4, and still has to serve after the level is raised.
-fn serve_together_across_levels(version: &str) {
-    let released = release(version);
-    let cluster = Cluster::prepare_secure(3, "");
-    unpack("0.1.3/restored/members.tar.gz", cluster.folder());
-    under_load(cluster, &released, |cluster, load| {
-        replace_all(cluster, binary(), load);
-        let other = (cluster.wait_for_leader() + 1) % 3;
-        cluster.stop(other);
-        assert_member_holds_level_back(cluster, other);
-        cluster.run(other);
-        cluster.wait(other);
-        raise_level(cluster, 4, load);
-        for binary in [&released, binary()] {
-            replace_all(cluster, binary, load);
-        }
-    });
-}
-
-/// CI builds only this release.
-mod last_release {
-    use super::*;
-    use crate::server::degraded::{self, wait_for_finding};
-
-    const VERSION: &str = "0.1.5";
-
-    #[test]
-    #[ignore = "needs the server of the last release: cargo xtask test full"]
-    fn members_serve_together_before_and_after_the_level_is_raised() {
-        serve_together_across_levels(VERSION);
-    }
-
-    #[test]
-    #[ignore = "needs the server of the last release: cargo xtask test full"]
-    fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
-        found_together_with(VERSION, 5);
-    }
-
-    #[test]
-    #[ignore = "needs the server of the last release: cargo xtask test full"]
-    fn its_members_ignore_priorities_and_are_diagnosed() {
-        let mut cluster = Cluster::prepare(3, &[]);
-        cluster.set_binary(&release(VERSION));
-        cluster.run_all();
-        cluster.wait_all();
-        cluster.set_flags(vec!["--leader-priority=9".into()]);
-        replace(&mut cluster, 2, binary());
-        cluster.wait_all();
-        let leader = cluster.wait_for_leader();
-        for number in [leader, 2] {
-            wait_for_finding(
-                &cluster.member(number).http,
-                &["ok", "tolerate losing 1 more"],
-            );
-        }
-        let (is_done, top) = degraded::run(&cluster.member(2).http, "cluster top");
-        assert!(
-            is_done == Some(0) && top.contains("member 1 is left out"),
-            "{top}"
-        );
-        let other = (2 - leader).to_string();
-        assert_eq!(
-            operate(&cluster, &["cluster", "transfer", &other]),
-            (true, "transferred\n".into())
-        );
-        assert!(
-            !cluster.log(2).contains("is unreachable"),
-            "its candidacy closes no link"
-        );
     }
 }

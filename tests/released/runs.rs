@@ -6,7 +6,7 @@ use std::path::Path;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::Flaw;
-use otterkeeper_core::node::{Damage, DiskSpace, NodeInput, PeerReport};
+use otterkeeper_core::node::{Candidacy, Damage, DiskSpace, NodeInput, PeerReport};
 use otterkeeper_core::scenario::{
     Lesson, Order, Progress, RunRecord, holds, parse_settings, play, play_line,
 };
@@ -23,13 +23,14 @@ use super::{path, text, unpack};
 mod core_hash;
 
 /// The name of each release's core.
-const CORES: [(&str, &str); 6] = [
+const CORES: [(&str, &str); 7] = [
     ("0.1.0", "cde7dfecbe70"),
     ("0.1.1", "60a7f314a34a"),
     ("0.1.2", "3d8e988dfaf4"),
     ("0.1.3", "498a1c82c86e"),
     ("0.1.4", "fc09618019f2"),
     ("0.1.5", "2bcb90cea653"),
+    ("0.1.6", "501c004f2e00"),
 ];
 
 /// Whether this is the core that recorded a fixture. Only then must digests agree.
@@ -52,6 +53,7 @@ fn traces_are_played_again() {
         ("0.1.3/cluster", 223, None),
         ("0.1.4/cluster", 99, None),
         ("0.1.5/cluster", 318, None),
+        ("0.1.6/cluster", 293, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_calls(&bytes).expect("it is a trace");
@@ -173,6 +175,36 @@ fn a_trace_of_0_1_5_keeps_its_facts() {
 }
 
 #[test]
+fn a_version_4_trace_keeps_its_settings_and_inputs() {
+    let bytes = fs::read(path("0.1.6/cluster.trace")).expect("it was kept");
+    assert_eq!(bytes[0], 4);
+    let steps = decode_calls(&bytes).expect("it is a trace").steps;
+    let [
+        TraceStep::Boot { config, .. },
+        ..,
+        TraceStep::Call { inputs, .. },
+    ] = &steps[..]
+    else {
+        panic!("it begins with a boot and ends with a call");
+    };
+    assert_eq!(config.outage_grace, Span::from_ms(4_000));
+    let mut candidacy = Candidacy::default();
+    candidacy.priority = 4;
+    candidacy.is_ready = true;
+    candidacy.reaches = vec![NodeId(1), NodeId(3)];
+    candidacy.sync_time = Some(Span(500));
+    let expected = [
+        NodeInput::RateLimit(1_000),
+        NodeInput::LeaderPriority(3),
+        NodeInput::Candidacy {
+            from: NodeId(2),
+            candidacy,
+        },
+    ];
+    assert_eq!(*inputs, expected);
+}
+
+#[test]
 fn a_flight_recording_shows_its_incident() {
     assert_eq!(incident("0.1.1/flight.tar.gz"), (vec![1, 2], 1449));
     assert_eq!(incident("0.1.2/flight.tar.gz"), (vec![1, 2], 1469));
@@ -218,7 +250,11 @@ fn a_record_is_played_again() {
 
 #[test]
 fn scripts_are_understood() {
-    for name in ["0.1.0/scenario.txt", "0.1.5/scenario.txt"] {
+    for name in [
+        "0.1.0/scenario.txt",
+        "0.1.5/scenario.txt",
+        "0.1.6/scenario.txt",
+    ] {
         let sim = play(&text(name)).expect("each line is carried out, and each condition comes");
         assert!(sim.counterexamples().is_empty(), "{name}");
     }

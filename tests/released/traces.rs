@@ -1,14 +1,18 @@
-//! A trace stores every input and every planted bug.
+//! How a trace stores inputs and planted bugs.
+
+use std::fs;
 
 use otterkeeper_core::base::id::{ConnId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
-use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::node::{Admin, CloseCause, NodeInput};
 use otterkeeper_core::request::{Batch, Identity, NodeRequest, Operation, Query, Request};
 use otterkeeper_core::sim::swarm::{SeedOptions, simulate_seed};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
-use otterkeeper_node::trace::{CallTrace, TraceStep, replay_calls};
+use otterkeeper_node::trace::{TraceStep, replay_calls};
+
+use super::{path, text};
 
 #[test]
 fn a_trace_keeps_a_flaw_that_its_format_has_no_setting_for() {
@@ -30,14 +34,25 @@ fn a_trace_keeps_a_flaw_that_its_format_has_no_setting_for() {
 }
 
 #[test]
-fn a_trace_keeps_every_input() {
-    let trace = CallTrace::from_iter([TraceStep::Call {
-        node: NodeId(1),
-        now: Time(6),
-        inputs: inputs(),
-        digest: Some(7),
-    }]);
-    assert_eq!(decode_calls(&encode_calls(&trace)), Ok(trace));
+fn stored_bugs_and_inputs_keep_their_meaning() {
+    let bytes = fs::read(path("0.1.6/catalogue.trace")).expect("it was kept");
+    let trace = decode_calls(&bytes).expect("it is a trace");
+    assert!(encode_calls(&trace)[1..].starts_with(&bytes[1..]));
+    let Some((TraceStep::Call { inputs: stored, .. }, boots)) = trace.steps.split_last() else {
+        panic!("it ends with a call");
+    };
+    assert_eq!(*stored, inputs());
+
+    let bugs = boots.iter().filter_map(|step| match step {
+        TraceStep::Boot { config, .. } => config.planted,
+        TraceStep::Call { inputs, .. } if let [NodeInput::Plant(bug)] = inputs[..] => Some(bug),
+        _ => None,
+    });
+    let names = text("0.1.6/bugs.txt");
+    assert_eq!(
+        Vec::from_iter(bugs.map(Flaw::name)),
+        Vec::from_iter(names.lines())
+    );
 }
 
 fn inputs() -> Vec<NodeInput> {

@@ -272,10 +272,15 @@ fn resolve(page: &Page, folder: &Path, link: &str) -> Result<(), &'static str> {
     Ok(())
 }
 
+/// The checkout whose commands and runbooks are followed: this one, or the last release's.
+fn manual() -> PathBuf {
+    std::env::var_os("OTTERKEEPER_OLD_MANUAL").map_or_else(|| root().into(), PathBuf::from)
+}
+
 /// All pages of the documentation.
 fn pages() -> Vec<Page> {
-    let mut paths = vec![root().join("README.md"), root().join("CHANGELOG.md")];
-    let entries = fs::read_dir(root().join("docs")).expect("there is documentation");
+    let mut paths = vec![manual().join("README.md"), manual().join("CHANGELOG.md")];
+    let entries = fs::read_dir(manual().join("docs")).expect("there is documentation");
     paths.extend(entries.map(|entry| entry.expect("a readable folder").path()));
     paths.sort();
     let pages: Vec<Page> = paths.iter().filter_map(|path| Page::read(path)).collect();
@@ -284,7 +289,7 @@ fn pages() -> Vec<Page> {
 }
 
 /// The readable files below a folder, with their texts.
-fn texts(folder: &Path) -> Vec<(PathBuf, String)> {
+pub(crate) fn texts(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).expect("a folder of the repository") {
         let path = entry.expect("a readable folder").path();

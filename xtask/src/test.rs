@@ -33,10 +33,6 @@ pub(crate) use self::report::Report;
 pub(crate) use self::runner::{Kind, Runner};
 
 #[derive(clap::Args)]
-#[command(
-    after_help = "The flags --quick, --full, --rest, --long, --long-only, \
-    --against-zookeeper, --swap, --runtimes and --kubernetes are aliases of those names."
-)]
 pub(crate) struct Options {
     /// The suites and steps to run [default: main]
     #[arg(
@@ -57,56 +53,11 @@ pub(crate) struct Options {
     /// Adds the results to those in this file, so that the last line covers several runs and counts each test once
     #[arg(long, value_name = "FILE")]
     tally: Option<PathBuf>,
-    #[command(flatten)]
-    aliases: Aliases,
-}
-
-/// Each of these flags selects the suite or step of the same name.
-#[derive(clap::Args)]
-struct Aliases {
-    #[arg(long, hide = true)]
-    quick: bool,
-    #[arg(long, hide = true)]
-    full: bool,
-    #[arg(long, hide = true)]
-    rest: bool,
-    #[arg(long, hide = true)]
-    long: bool,
-    #[arg(long, hide = true)]
-    long_only: bool,
-    #[arg(long, hide = true)]
-    against_zookeeper: bool,
-    #[arg(long, hide = true)]
-    swap: bool,
-    #[arg(long, hide = true)]
-    runtimes: bool,
-    #[arg(long, hide = true)]
-    kubernetes: bool,
-}
-
-impl Options {
-    fn names(&self) -> Vec<&str> {
-        let flags = &self.aliases;
-        let aliases = [
-            ("quick", flags.quick),
-            ("full", flags.full),
-            ("rest", flags.rest),
-            ("long", flags.long),
-            ("long-only", flags.long_only),
-            ("against-zookeeper", flags.against_zookeeper),
-            ("swap", flags.swap),
-            ("runtimes", flags.runtimes),
-            ("kubernetes", flags.kubernetes),
-        ];
-        let set = aliases.into_iter().filter(|(_, is_set)| *is_set);
-        let names = self.names.iter().map(String::as_str);
-        names.chain(set.map(|(name, _)| name)).collect()
-    }
 }
 
 /// Exits with 1 if anything failed.
 pub(crate) fn test(options: &Options) -> Result<ExitCode> {
-    let names = options.names();
+    let names = Vec::from_iter(options.names.iter().map(String::as_str));
     ensure!(
         options.changed_since.is_none() || names.contains(&steps::MUTANTS),
         "--changed-since applies only to the step `mutants`"
@@ -140,21 +91,9 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
 
 #[cfg(test)]
 mod tests {
-    use clap::{Args, Command, FromArgMatches};
+    use clap::{Args, Command};
 
     use super::*;
-
-    #[test]
-    fn each_flag_selects_its_name() {
-        let flags = Aliases::augment_args(Command::new("test"));
-        assert_eq!(flags.get_arguments().count(), 9);
-        for name in flags.get_arguments().filter_map(clap::Arg::get_long) {
-            let command = Options::augment_args(Command::new("test"));
-            let matches = command.get_matches_from(["test", &format!("--{name}")]);
-            assert_eq!(Options::from_arg_matches(&matches).unwrap().names(), [name]);
-            assert!(plan::names().any(|known| known == name), "{name}");
-        }
-    }
 
     #[test]
     fn an_unknown_name_is_refused() {

@@ -1,5 +1,5 @@
 name: Cache
-description: Keeps downloaded and compiled dependencies, the test runner, and the servers of earlier releases.
+description: Keeps downloaded and compiled dependencies, the test runner, and the server of the last release.
 
 inputs:
   key:

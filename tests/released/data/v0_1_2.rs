@@ -1,35 +1,37 @@
 //! The directories of 0.1.2 open in the state in which it left them.
 
 use std::fs;
+use std::path::Path;
 
-use otterkeeper_core::node::digest_id;
 use otterkeeper_rig::wire::{Jute, Wire};
-use otterkeeper_tests::process::{Cluster, Process, binary, http, wait_for_success, wait_until};
+use otterkeeper_tests::process::{
+    Cluster, Process, binary, http, serve, wait_for_success, wait_until,
+};
 use serde_json::{Value, json};
 
 use super::{
-    ANN, Fixture, MIRRORED_0_1_1, ORDINARY_0_1_2, RESTORED_0_1_1, Session,
+    Fixture, MIRRORED_0_1_1, ORDINARY_0_1_2, RESTORED_0_1_1, Session,
     assert_counters_and_quota_continue, assert_restored, assert_writes_continue, import_with_quota,
     restore,
 };
-use crate::security::administrators::{TOKEN, assert_locked_down};
+use crate::security::administrators::assert_locked_down;
 
-pub(crate) const RESTORED: Fixture = Fixture {
+const RESTORED: Fixture = Fixture {
     folder: "0.1.2/restored",
     port: 29_100,
     ..RESTORED_0_1_1
 };
-pub(crate) const MIRRORED: Fixture = Fixture {
+const MIRRORED: Fixture = Fixture {
     folder: "0.1.2/mirrored",
     members: [1, 2, 3],
     founders: 3,
     port: 29_300,
 };
-pub(crate) const MIRRORING: Fixture = Fixture {
+const MIRRORING: Fixture = Fixture {
     folder: "0.1.2/mirroring",
     ..MIRRORED
 };
-pub(crate) const PROVISIONAL: Fixture = Fixture {
+const PROVISIONAL: Fixture = Fixture {
     folder: "0.1.2/provisional",
     port: 29_500,
     ..MIRRORED
@@ -69,29 +71,66 @@ fn restored_members_continue() {
 }
 
 #[test]
+fn members_that_began_as_a_mirror_continue() {
+    drop(MIRRORED.serve());
+}
+
+#[test]
 fn swapped_members_continue_and_repair_the_open_acl() {
     assert_swap_continues(&SWAPPED);
 }
 
 pub(super) fn assert_swap_continues(fixture: &Fixture) {
-    let (_ports, mut cluster) = fixture.prepare();
-    let super_digest = format!("--super-digest={}", digest_id(ANN));
-    cluster.set_addresses(&[]);
-    cluster.set_flags(vec![
-        "--zoo-cfg=zookeeper/{id}/zoo.cfg".into(),
-        TOKEN.into(),
-        super_digest,
-    ]);
-    let folder = cluster.folder().to_owned();
-    for number in 0..3 {
-        cluster.run_with(number, |command| command.current_dir(&folder));
+    let (_ports, cluster) = fixture.serve();
+    assert_locked_down(&cluster.member(0).http);
+}
+
+/// Java and a shell would read these files differently, and the members would not find their data.
+#[test]
+fn swapped_members_keep_their_reading_of_the_files() {
+    let (_ports, cluster) = SWAPPED.prepare();
+    let homes = [1, 2, 3].map(|id| {
+        let home = cluster.folder().join(format!("zookeeper/{id}"));
+        let rename = |from: &Path, to| fs::rename(from, home.join(to)).expect("it was unpacked");
+        let write = |name, text: &str| fs::write(home.join(name), text).expect("there is room");
+        fs::create_dir_all(home.join("donn\u{e9}es/version-2")).expect("there is room");
+        rename(
+            &cluster.folder().join(id.to_string()),
+            "donn\u{e9}es/otterkeeper",
+        );
+        rename(&home.join("myid"), "donn\u{e9}es/myid");
+        // 0.1.2 imports the inner copy, and never looks at the outer file.
+        rename(&home.join("version-2"), "donn\u{e9}es/version-2/version-2");
+        write("donn\u{e9}es/version-2/snapshot.5", "");
+
+        let original = fs::read_to_string(home.join("zoo.cfg")).expect("it was unpacked");
+        let servers = &original[original.find("server.1").expect("it lists the servers")..];
+        let port = SWAPPED.port + 100 + id;
+        let settings = format!(
+            "dataDir=donn\u{e9}es # snapshots\nclientPort={port} # clients\n\
+             clientPortAddress=127.0.0.1\nadmin.enableServer=no\nemulate353TTLNodes=true\n{servers}"
+        );
+        write("zoo.cfg", &settings);
+        write("java.env", "JVMFLAGS=\"-Djute.maxbuffer=2\\000000\"\r\n");
+        home
+    });
+    // The second start finds the identity that the first one has rewritten.
+    for _ in 0..2 {
+        let members = homes.each_ref().map(|home| {
+            let mut command = serve(binary());
+            command.current_dir(home).arg("--zoo-cfg=zoo.cfg");
+            Process::logged("the member", &mut command)
+        });
+        for (number, member) in members.iter().enumerate() {
+            wait_for_success(&["ls", "/", "--server", &cluster.member(number).http]);
+            for name in ["dataDir", "java.env"] {
+                let (log, note) = (member.log(), format!("{name} is read as 0.1.2 read it"));
+                assert!(log.contains(&note), "{log}");
+            }
+        }
+        let answer = SWAPPED.try_to_resume(&cluster.member(0).http);
+        assert!(answer["ok"].is_object(), "{answer}");
     }
-    cluster.wait_all();
-    let server = &cluster.member(0).http;
-    let mut session = fixture.resume(server);
-    let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
-    fixture.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
-    assert_locked_down(server);
 }
 
 #[test]
@@ -100,9 +139,8 @@ fn members_that_have_taken_over_in_any_release_still_start_under_mirror() {
         let (_ports, mut cluster) = fixture.prepare();
         let _mirrors = [0, 1].map(|number| mirror(&fixture, &cluster, number));
         cluster.run(2);
-        cluster.wait_all();
+        fixture.assert_served_by(&cluster, 0);
         let mut session = fixture.resume(&cluster.member(0).http);
-        fixture.assert_same_answers(|request| Some(session.ask(request)));
         let create = json!({ "op": "create", "path": "/new" });
         assert_eq!(session.ask(&create)["ok"]["path"], "/new");
     }
@@ -116,7 +154,9 @@ fn a_mirror_stays_read_only_and_looks_for_zookeeper() {
 pub(super) fn assert_mirror_continues(fixture: &Fixture) {
     let (_ports, mut cluster) = fixture.prepare();
     let mirror = mirror(fixture, &cluster, 0);
-    (1..3).for_each(|number| cluster.run(number));
+    for number in 1..3 {
+        cluster.run(number);
+    }
     wait_until(
         "it resumes",
         || mirror.log(),

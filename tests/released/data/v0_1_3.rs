@@ -43,7 +43,11 @@ const fn three(folder: &'static str, port: u64) -> Fixture {
 #[test]
 fn ordinary_members_continue() {
     let (_ports, cluster) = ORDINARY.serve();
-    assert_eq!(get(&cluster, 0, "/api/v1/status")["feature_level"], 4);
+    // The tree may have outgrown a budget that its release did not have.
+    assert_eq!(
+        get(&cluster, 0, "/api/v1/status")["memory"]["enforced"],
+        false
+    );
     assert_writes_continue(&ORDINARY, &cluster);
 }
 
@@ -70,7 +74,9 @@ fn a_mirror_continues_from_each_stage() {
 
     let (_ports, mut cluster) = SWITCHING.prepare();
     let _mirror = mirror(&SWITCHING, &cluster, 0);
-    (1..3).for_each(|number| cluster.run(number));
+    for number in 1..3 {
+        cluster.run(number);
+    }
     wait_for_state(&cluster, 0, "switching");
     run(&cluster, 0, "cluster take-over --zookeeper-lost");
     run(&cluster, 0, "get /followed");
@@ -86,13 +92,14 @@ fn a_compressed_backup_and_an_export_are_read() {
 #[test]
 fn a_pending_change_completes_and_a_revoked_session_stays_revoked() {
     let (_ports, mut cluster) = PENDING.serve();
+    assert!(!get(&cluster, 0, "/api/v1/members")["pending"].is_null());
     let mut connect: Value = serde_json::from_str(&text("0.1.3/pending/revoked.json")).unwrap();
     connect["op"] = "connect".into();
     let reply = Session::open(&cluster.member(1).http).ask(&connect);
     assert_eq!(reply["error"], "SESSION_EXPIRED");
 
     let learner = cluster.add(4);
-    (learner.http, learner.joins) = (format!("127.0.0.1:{}", PENDING.port + 4), true);
+    (learner.http, learner.joins) = (PENDING.address(4), true);
     cluster.run(3);
     wait_for_state(&cluster, 0, "removed");
     let role = || get(&cluster, 3, "/api/v1/members/4")["role"].take();

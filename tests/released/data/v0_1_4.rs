@@ -29,7 +29,6 @@ const SAVED_PORT: u16 = 31_700;
 fn ordinary_members_continue_with_their_memory_budget() {
     let (_ports, cluster) = ORDINARY.serve();
     let status = get(&cluster, 0, "/api/v1/status");
-    assert_eq!(status["feature_level"], 5);
     assert_eq!(status["memory"]["enforced"], true);
     assert_writes_continue(&ORDINARY, &cluster);
 }

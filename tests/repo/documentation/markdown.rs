@@ -19,7 +19,7 @@ pub(crate) struct Block {
     pub(super) line: usize,
     /// The anchor of the heading above it.
     pub(crate) section: String,
-    pub(super) language: String,
+    pub(crate) language: String,
     pub(crate) text: String,
     /// Why the block is not run, from a comment `<!-- not run: REASON -->` before it. Readers do not see it.
     pub(crate) not_run: Option<String>,

@@ -79,6 +79,7 @@ fn npm_package(run: &Run, what: &str, others: &[PathBuf]) -> Result<()> {
     let server = &run.builds.runner()?.server;
     let step = node_tests(what, &install::supported_node()?, "tests/npm/package.mjs")
         .env("OTTERKEEPER_SAMPLE", run.builds.sample()?)
+        .env("OTTERKEEPER_OLD_MANUAL", run.builds.last_checkout()?)
         .env("OTTERKEEPER_RUNTIMES", std::env::join_paths(others)?);
     run_node(run, npm::with_tools(step, run.builds.npm()?, server)?);
     Ok(())

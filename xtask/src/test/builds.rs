@@ -46,6 +46,7 @@ pub(super) struct Builds<'a> {
     digest: Once<PathBuf>,
     npm: Once<PathBuf>,
     sample: Once<PathBuf>,
+    last_checkout: Once<PathBuf>,
     last_release: Once<PathBuf>,
     release_build: Once<ReleaseBuild>,
 }
@@ -65,6 +66,7 @@ impl<'a> Builds<'a> {
             digest: OnceLock::new(),
             npm: OnceLock::new(),
             sample: OnceLock::new(),
+            last_checkout: OnceLock::new(),
             last_release: OnceLock::new(),
             release_build: OnceLock::new(),
         }
@@ -105,9 +107,15 @@ impl<'a> Builds<'a> {
         Ok(self.once(&self.sample, runner::sample)?)
     }
 
-    /// The folder with the server of the last release.
+    /// The folder with the files of the last release.
+    pub(super) fn last_checkout(&self) -> Result<&Path> {
+        Ok(self.once(&self.last_checkout, released::checkout)?)
+    }
+
+    /// The server of the last release.
     pub(super) fn last_release(&self) -> Result<&Path> {
-        Ok(self.once(&self.last_release, released::last_server)?)
+        let checkout = self.last_checkout()?;
+        Ok(self.once(&self.last_release, || released::server(checkout))?)
     }
 
     pub(super) fn release_build(&self) -> Result<&ReleaseBuild> {

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::{Report, junit, released};
+use super::builds::Builds;
+use super::{Report, junit};
 use crate::install::{self, conda};
 use crate::screen::say;
 use crate::step::Step;
@@ -18,9 +19,9 @@ pub(super) fn render(report: &Report, server: &Path) -> Result<()> {
 }
 
 /// Rolls out each kind of change under a real control plane.
-pub(super) fn roll_out(report: &Report) -> Result<()> {
-    // First, because the releases are built into the same file as the server.
-    let releases = released::servers()?;
+pub(super) fn roll_out(report: &Report, builds: &Builds) -> Result<()> {
+    // First, because the release is built into the same file as the server.
+    let release = builds.last_release()?;
     let step = pytest(
         "rollouts in Kubernetes",
         "test_rollouts.py",
@@ -28,7 +29,8 @@ pub(super) fn roll_out(report: &Report) -> Result<()> {
         &server::draft()?,
     )?;
     let step = step.env("OTTERKEEPER_ZOOKEEPER", versus::zookeeper()?);
-    run(report, step.env("OTTERKEEPER_RELEASES", releases));
+    let step = step.env("OTTERKEEPER_OLD_MANUAL", builds.last_checkout()?);
+    run(report, step.env("OTTERKEEPER_RELEASE", release));
     Ok(())
 }
 

@@ -44,14 +44,14 @@ pub(super) const LINTS: [Check; 6] = [
 
 pub(super) const DOCUMENTATION: Check = ("documentation", documentation);
 
-/// These compile the same code again for other targets, so CI leaves them to `--long`.
+/// These compile the same code again for other targets, so CI leaves them to `long`.
 pub(super) const TARGETS: [Check; 3] = [
     ("the core without a standard library", bare),
     ("server, xtask and tests for macOS", mac),
     ("the client for Windows", windows),
 ];
 
-/// These need programs from conda-forge, so `--quick` leaves them out.
+/// These need programs from conda-forge, so `quick` leaves them out.
 pub(super) const RELEASE: [Check; 2] = [("licences and sources", deny), ("actionlint", actionlint)];
 
 /// Python and JavaScript files that this commit already had are older than their linters, and are left out,

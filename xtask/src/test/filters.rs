@@ -14,14 +14,15 @@ pub(super) const PLANTED: &str = "test(/^sim::mutant::by_seed::/)";
 pub(super) const SEARCH: &str = "test(/^sim::explore::/)";
 pub(super) const DEEP_SEARCH: &str = "test(/^sim::explore::.*deeper/)";
 
-/// The modules that start servers, unless they need real ZooKeeper or compile for minutes.
+/// The modules that start servers, unless they need real ZooKeeper or the last manual.
 const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(sim|repo::tidy|\
-    released::(golden|program|runs|traces|upgrade)|storage::(busy|crash)|zookeeper::(debian|java))::/))";
+    released::(golden|programs|runs|traces|upgrade)|storage::(busy|crash)|zookeeper::(debian|java))::/))";
 
-pub(super) const PROGRAMS: &str = "test(/^released::program::/)";
+/// The tests of the documentation follow the last release's manual if they are given one.
+pub(super) const PROGRAMS: &str =
+    "test(/^(released::programs|repo::documentation::(commands|runbooks))::/)";
 pub(crate) const NEMESIS: &str = "test(/^nemesis::/)";
-const RELEASES: &str = "test(/^released::(rolling|swap)::/)";
-pub(super) const ROLLOUT: &str = "test(/^released::.*last_release/)";
+pub(super) const ROLLOUT: &str = "test(/^released::rolling::/)";
 pub(super) const PACKAGES: &str = "test(/^server::packages::/)";
 pub(super) const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
 pub(super) const SWAP: &str = "test(java_properties) | test(every_deployment)";
@@ -62,9 +63,5 @@ pub(super) fn processes() -> String {
 
 /// All tests with real servers that CI runs.
 pub(super) fn on_release_build() -> String {
-    format!("({SERVERS} - ({RELEASES} | {PACKAGES})) | {ROLLOUT} | {INTEGRATIONS}")
-}
-
-pub(super) fn older_releases() -> String {
-    format!("{RELEASES} - {ROLLOUT}")
+    format!("({SERVERS} - {PACKAGES}) | {INTEGRATIONS}")
 }

@@ -1,4 +1,5 @@
-//! The servers of earlier releases, which must work in one cluster with this version. They are built from the history.
+//! The last release, from the history. Its server must work in one cluster with this version, and
+//! the programs of its manual must still run.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,65 +8,46 @@ use anyhow::{Context, Result};
 
 use crate::step::Step;
 
-/// The version and commit of each release, oldest first.
-const RELEASES: [(&str, &str); 6] = [
-    ("0.1.0", "5701bd2339d7ce3433e1c07c4bf9df6f4fb08778"),
-    ("0.1.1", "382689bcfd3404a0407c6f9d5ad9a0b300f6a2ec"),
-    ("0.1.2", "b7afb89a9d886a6dc69176b241ebf0ca2e5bed62"),
-    ("0.1.3", "78303f2278ef4f8090817e076e8bae3fd6959c37"),
-    ("0.1.4", "973b93a461934e94a7abcbb2cce4f8abf00753a3"),
-    ("0.1.5", "1c03122644ae179900a65f3643729b07276966c8"),
-];
+const VERSION: &str = "0.1.6";
+const COMMIT: &str = "64a62b3488594a7fc2da8a90ccb009ce2015127b";
 /// What to do if a commit is missing.
 pub(crate) const NEEDS_HISTORY: &str =
-    "a shallow clone lacks the releases: run `git fetch --unshallow`";
+    "a shallow clone lacks the last release: run `git fetch --unshallow`";
 
-/// Builds the servers that are missing, and returns the folder that holds each as `otterkeeper-VERSION`.
-pub(crate) fn servers() -> Result<PathBuf> {
-    build_missing(&RELEASES)
-}
-
-/// Like [`servers`], for the last release only.
-pub(crate) fn last_server() -> Result<PathBuf> {
-    build_missing(&RELEASES[RELEASES.len() - 1..])
-}
-
-fn build_missing(releases: &[(&str, &str)]) -> Result<PathBuf> {
-    let folder = crate::target("released");
-    for (version, commit) in releases {
-        let binary = folder.join(format!("otterkeeper-{version}"));
-        if !binary.is_file() {
-            build(version, commit, &binary)?;
-        }
-    }
-    Ok(folder)
-}
-
-fn build(version: &str, commit: &str, binary: &Path) -> Result<()> {
-    let source = crate::target("released").join(version);
-    fs::create_dir_all(&source)?;
-    let archive = source.join("source.tar");
-    Step::new(&format!("export release {version}"), "git")
-        .args(&["archive", commit, "--output"])
+/// Exports the release's files, and returns their folder.
+pub(super) fn checkout() -> Result<PathBuf> {
+    let folder = crate::target("released").join(VERSION);
+    fs::create_dir_all(&folder)?;
+    let archive = folder.join("source.tar");
+    Step::new(&format!("export release {VERSION}"), "git")
+        .args(&["archive", COMMIT, "--output"])
         .args(&[&archive])
         .advice(NEEDS_HISTORY)
         .quiet()
         .run()?;
-    // The first two releases call themselves 0.1.0, so only fresh modification times make cargo compile the second one.
-    Step::new(&format!("unpack release {version}"), "tar")
-        .args(&["-xmf"])
+    Step::new(&format!("unpack release {VERSION}"), "tar")
+        .args(&["-xf"])
         .args(&[&archive])
-        .directory(&source)
+        .directory(&folder)
         .quiet()
         .run()?;
-    use_current_profiles(&source.join("Cargo.toml"))?;
-    Step::cargo(
-        &format!("build release {version}"),
-        &["build", "--locked", "--profile=fresh", "-p", "otterkeeper"],
-    )
-    .directory(&source)
-    .run()?;
-    Ok(fs::rename(crate::target("fresh/otterkeeper"), binary)?)
+    Ok(folder)
+}
+
+/// Builds the release's server in its checkout, unless that was done before.
+pub(super) fn server(checkout: &Path) -> Result<PathBuf> {
+    let binary = crate::target("released").join(format!("otterkeeper-{VERSION}"));
+    if !binary.is_file() {
+        use_current_profiles(&checkout.join("Cargo.toml"))?;
+        Step::cargo(
+            &format!("build release {VERSION}"),
+            &["build", "--locked", "--profile=fresh", "-p", "otterkeeper"],
+        )
+        .directory(checkout)
+        .run()?;
+        fs::rename(crate::target("fresh/otterkeeper"), &binary)?;
+    }
+    Ok(binary)
 }
 
 /// Replaces the profiles at the end of a manifest by this version's, so that the dependencies in `target` are reused.

@@ -26,6 +26,7 @@ const WITHOUT_MORE_UNIT: [&str; 3] = [
 /// which would wait for any build that runs beside the tests.
 const METADATA: &str = "xtask/metadata.json";
 const BINARIES: &str = "xtask/binaries.json";
+const LIBRARIES: &str = "xtask/libraries.json";
 
 /// Each kind of test has its own profile and results, so different kinds can run at the same time.
 #[derive(Clone, Copy)]
@@ -36,8 +37,6 @@ pub(crate) enum Kind {
     Simulation,
     /// Like `Simulation`, with those that are ignored because they take long.
     LongSimulation,
-    /// Ignored tests that call cargo.
-    Builds,
     /// Tests that start processes, even ignored ones. Their variables must point to what they need.
     Processes,
 }
@@ -46,23 +45,32 @@ pub(crate) struct Runner {
     nextest: PathBuf,
     /// The debug server that is built with the tests. It serves the draft page.
     pub(super) server: PathBuf,
+    /// A file with Cargo's JSON messages, which name the libraries that were built for the tests.
+    pub(super) libraries: PathBuf,
 }
 
 impl Runner {
     /// Compiles the tests, and enters each in the report as skipped until it runs.
     pub(crate) fn build(report: &Report) -> Result<Self> {
         let nextest = install::nextest()?;
-        Step::cargo(
-            "compile the tests",
-            &["build", "--tests", "--bin=otterkeeper"],
-        )
-        .args(&WORKSPACE)
-        .args(&WITHOUT_MORE_UNIT)
-        .args(&[PROFILE])
-        .run()?;
+        let build = |what| {
+            Step::cargo(what, &["build", "--tests", "--bin=otterkeeper"])
+                .args(&WORKSPACE)
+                .args(&WITHOUT_MORE_UNIT)
+                .args(&[PROFILE])
+        };
+        build("compile the tests").run()?;
+        let messages = build("list the libraries").args(&["--message-format=json"]);
+        let messages = messages.quiet().run()?.output;
         // Any other debug build of the server overwrites the original.
         let server = server::copy_to(&crate::target("fresh/otterkeeper"), &crate::target("xtask"))?;
-        let runner = Self { nextest, server };
+        let libraries = crate::target(LIBRARIES);
+        fs::write(&libraries, messages)?;
+        let runner = Self {
+            nextest,
+            server,
+            libraries,
+        };
         let metadata = ["metadata", "--format-version=1", "--all-features"];
         save_json(Step::cargo("describe the workspace", &metadata), METADATA)?;
         let binaries = runner
@@ -92,7 +100,6 @@ impl Runner {
             Kind::Plain => ("default", "default"),
             Kind::Simulation => ("simulations", "default"),
             Kind::LongSimulation => ("simulations", "all"),
-            Kind::Builds => ("builds", "all"),
             Kind::Processes => ("processes", "all"),
         };
         let step = self

@@ -5,10 +5,10 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::builds::{Environment, nemesis_environment};
+use super::filters;
 use super::run::Run;
 use super::runner::Kind;
-use super::{filters, released};
-use crate::{dist, install, server, versus};
+use crate::{dist, install, versus};
 
 pub(super) fn processes(run: &Run) -> Result<()> {
     run_with(run, &filters::processes(), Vec::new())
@@ -23,12 +23,27 @@ pub(super) fn nemesis(run: &Run) -> Result<()> {
 }
 
 pub(super) fn rollout(run: &Run) -> Result<()> {
-    let releases = run.builds.last_release()?.to_owned();
+    let release = run.builds.last_release()?.to_owned();
     run_with(
         run,
         filters::ROLLOUT,
-        vec![("OTTERKEEPER_RELEASES", releases)],
+        vec![("OTTERKEEPER_RELEASE", release)],
     )
+}
+
+/// The npm package's tests run the JavaScript of that manual.
+pub(super) fn programs(run: &Run) -> Result<()> {
+    let environment = vec![
+        (
+            "OTTERKEEPER_OLD_MANUAL",
+            run.builds.last_checkout()?.to_owned(),
+        ),
+        (
+            "OTTERKEEPER_LIBRARIES",
+            run.builds.runner()?.libraries.clone(),
+        ),
+    ];
+    run_with(run, filters::PROGRAMS, environment)
 }
 
 pub(super) fn integrations(run: &Run) -> Result<()> {
@@ -39,21 +54,9 @@ pub(super) fn on_release_build(run: &Run) -> Result<()> {
     let mut environment = other_services(run)?;
     environment.extend([
         ("OTTERKEEPER_BIN", release_server(run)?.to_owned()),
-        (
-            "OTTERKEEPER_RELEASES",
-            run.builds.last_release()?.to_owned(),
-        ),
+        ("OTTERKEEPER_RELEASE", run.builds.last_release()?.to_owned()),
     ]);
     run_with(run, &filters::on_release_build(), environment)
-}
-
-pub(super) fn older_releases(run: &Run) -> Result<()> {
-    let environment = vec![
-        ("OTTERKEEPER_BIN", release_server(run)?.to_owned()),
-        ("OTTERKEEPER_RELEASES", released::servers()?),
-        ("OTTERKEEPER_BAD_DISK", server::faulty_disk()?),
-    ];
-    run_with(run, &filters::older_releases(), environment)
 }
 
 pub(super) fn packages(run: &Run) -> Result<()> {

@@ -14,7 +14,6 @@ use crate::install::system::{
     BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, GIT, JAVA, JETTY, KERBEROS, KOREAN_FONT, LINTIAN, NODE,
     Need, OPENSSL, PROMETHEUS, PYTHON, SHELLCHECK, SYSTEMD, TIMEOUT, UTIL_LINUX,
 };
-use crate::step::Step;
 
 /// The smallest part of a suite that can run alone.
 pub(super) struct TestStep {
@@ -112,7 +111,6 @@ pub(super) const SUITES: &[Suite] = &[
             "rustdoc",
             "more-unit",
             "stress",
-            "programs",
             "planted",
             "search",
             "lives",
@@ -120,6 +118,7 @@ pub(super) const SUITES: &[Suite] = &[
             "more-browser",
             "nemesis",
             "rollout",
+            "programs",
             "integrations",
             "npm",
             "chart",
@@ -140,7 +139,6 @@ pub(super) const SUITES: &[Suite] = &[
             "deep-search",
             "targets",
             "release-processes",
-            "older-releases",
             "packages",
             "release-browser",
             "against-zookeeper",
@@ -189,14 +187,6 @@ pub(super) const STEPS: &[TestStep] = &[
         needs: &[],
         builds: &[Tests],
         run: |run| run.with_runner(Runner::run_more_unit_tests),
-    },
-    TestStep {
-        name: "programs",
-        about: "the Rust programs of all releases, against the packaged crates",
-        lane: Compiler,
-        needs: &[],
-        builds: &[Tests],
-        run: |run| run.tests_with(Kind::Builds, filters::PROGRAMS, Step::unlimited),
     },
     TestStep {
         name: "lints",
@@ -367,6 +357,14 @@ pub(super) const STEPS: &[TestStep] = &[
         run: servers::rollout,
     },
     TestStep {
+        name: "programs",
+        about: "the programs, commands and runbooks of the last release's manual",
+        lane: Foreground,
+        needs: &[Wasm, CLIENTS, Programs(&[GIT, NODE])],
+        builds: &[Tests, Page],
+        run: servers::programs,
+    },
+    TestStep {
         name: "integrations",
         about: "Prometheus, Kerberos, ClickHouse, faulty hosts, recorded swaps, and wasm digests",
         lane: Foreground,
@@ -378,7 +376,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "npm",
         about: "the npm package in Node and Chromium",
         lane: Foreground,
-        needs: &[Linux, Wasm, BROWSER, Programs(&[PYTHON])],
+        needs: &[Linux, Wasm, BROWSER, Programs(&[GIT, PYTHON])],
         builds: &[Tests, Npm, Sample],
         run: browser::npm,
     },
@@ -405,14 +403,6 @@ pub(super) const STEPS: &[TestStep] = &[
         needs: &[Linux, Wasm, CLIENTS, Programs(&[GIT, NODE]), OTHER_SERVICES],
         builds: &[Tests, LastRelease, Digest],
         run: servers::on_release_build,
-    },
-    TestStep {
-        name: "older-releases",
-        about: "mixed clusters and rollbacks with all earlier releases",
-        lane: Foreground,
-        needs: &[Linux, Wasm, Programs(&[GIT, NODE, PYTHON])],
-        builds: &[Tests],
-        run: servers::older_releases,
     },
     TestStep {
         name: "packages",
@@ -461,7 +451,7 @@ pub(super) const STEPS: &[TestStep] = &[
         name: "runtimes",
         about: "the npm package in Node 20 and 24, Deno, Bun and Chromium",
         lane: Foreground,
-        needs: &[Wasm, BROWSER, Programs(&[PYTHON])],
+        needs: &[Wasm, BROWSER, Programs(&[GIT, PYTHON])],
         builds: &[Tests, Npm, Sample],
         run: browser::runtimes,
     },
@@ -471,7 +461,7 @@ pub(super) const STEPS: &[TestStep] = &[
         lane: Foreground,
         needs: &[Linux, Programs(&[GIT, PYTHON, OPENSSL, JAVA, BUBBLEWRAP])],
         builds: &[],
-        run: |run| chart::roll_out(&run.report),
+        run: |run| chart::roll_out(&run.report, &run.builds),
     },
     TestStep {
         name: MUTANTS,

@@ -3,8 +3,8 @@
 use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::free_address;
-use otterkeeper_tests::workspace::root;
 
+use super::super::manual;
 use super::super::markdown::{Block, Page};
 use super::super::operator::{DESK, Operator, SETTINGS};
 
@@ -18,7 +18,7 @@ pub(super) struct Machines {
 
 /// The shell blocks of both pages.
 pub(super) fn runbooks() -> impl Iterator<Item = Block> {
-    let page = |name| Page::read(&root().join(name)).expect("the page exists");
+    let page = |name| Page::read(&manual().join(name)).expect("the page exists");
     let blocks = ["docs/members.md", "docs/recovery.md"]
         .into_iter()
         .flat_map(move |name| page(name).blocks());
