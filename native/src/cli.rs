@@ -66,8 +66,6 @@ enum Command {
     Leader(leader::Args),
     Queue(queue::Args),
     Group(group::Args),
-    #[command(hide = true)]
-    Members(group::MembersArgs),
     Service(service::Args),
     Settings(settings::Args),
     Acl(acl::Args),
@@ -137,7 +135,6 @@ pub fn main() -> ExitCode {
         Command::Leader(args) => leader::run(args),
         Command::Queue(args) => queue::run(args),
         Command::Group(args) => group::run(args),
-        Command::Members(args) => group::members(args),
         Command::Service(args) => service::run(args),
         Command::Settings(args) => settings::run(args),
         Command::Cluster(args) => admin::run(args),

@@ -69,7 +69,7 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     let list = ["ls", "-R", "/app"];
     assert_eq!(to.run(&list), from.run(&list));
     for znode in ["/app", "/app/bytes", "/app/box/n-0000000001"] {
-        for command in [["get", "-b"], ["getAcl", "--timeout=10000"]] {
+        for command in [["get", "-b"], ["getAcl", "--session-timeout=10000"]] {
             let args = [command[0], command[1], znode];
             assert_eq!(to.run(&args), from.run(&args), "{args:?}");
         }

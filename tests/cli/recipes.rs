@@ -91,7 +91,11 @@ fn locks_queues_and_groups() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;
     let run = |args: &[&str]| {
-        let words = if args[0] == "queue" { 2 } else { 1 };
+        let words = if matches!(args[0], "queue" | "group") {
+            2
+        } else {
+            1
+        };
         run(server, words, args)
     };
 
@@ -144,13 +148,11 @@ fn locks_queues_and_groups() {
     assert_eq!((code, &*text), (Some(0), "later"));
 
     // Members of a group are listed as long as they run.
-    let join = [
-        "members", "--server", server, "mail", "--follow", "--join", "here",
-    ];
+    let join = ["group", "join", "--server", server, "mail", "here"];
     let member = Background::start(&join);
-    wait_for_output(&["members", "--server", server, "mail"], "here");
+    wait_for_output(&["group", "list", "--server", server, "mail"], "here");
     assert_eq!(member.end(), Some(0));
-    assert_eq!(run(&["members", "mail"]), (Some(0), String::new()));
+    assert_eq!(run(&["group", "list", "mail"]), (Some(0), String::new()));
 }
 
 #[test]

@@ -60,7 +60,6 @@ pub(crate) struct Remote {
     /// from this command for this long. The servers clamp the value to their configured range.
     #[arg(
         long = "session-timeout",
-        alias = "timeout",
         value_name = "TIME",
         default_value = "10s",
         value_parser = or_milliseconds

@@ -196,15 +196,17 @@ pub(crate) fn behind_the_command(mut words: Vec<String>, cli: &Command) -> Vec<S
         };
         at += match option {
             "--json" => 1,
-            "--server" | "--session-timeout" | "--timeout" | "--auth" | "--format" | "-o"
-            | "-server" | "-timeout" => 1 + usize::from(!has_value),
+            "--server" | "--session-timeout" | "--auth" | "--format" | "-o" | "-server"
+            | "-timeout" => 1 + usize::from(!has_value),
             _ => break,
         };
     }
     let mut early: Vec<String> = words.drain(1..at.min(words.len())).collect();
     for word in &mut early {
-        if word.starts_with("-server") || word.starts_with("-timeout") {
+        if word.starts_with("-server") {
             word.insert(0, '-');
+        } else if word.starts_with("-timeout") {
+            word.insert_str(0, "--session");
         }
     }
     // `cluster status` takes the options after its second word.
@@ -250,7 +252,10 @@ mod tests {
                 "--server a:1 cluster add 4 u",
                 "cluster add --server a:1 4 u",
             ),
-            ("--timeout 5 lock x -- cat", "lock --timeout 5 x -- cat"),
+            (
+                "-timeout 5 lock x -- cat",
+                "lock --session-timeout 5 x -- cat",
+            ),
             ("--server", "--server"),
             ("--bogus get /a", "--bogus get /a"),
             ("", ""),

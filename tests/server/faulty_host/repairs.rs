@@ -70,7 +70,11 @@ fn a_failed_write_of_the_log_is_fatal_even_during_a_repair() {
     cluster.wait_for_log(0, "failed during a repair");
     cluster.command(0, "create /still");
     set_disk(&cluster, "fails-in log");
-    assert!(!cluster.try_command(0, "create /lost --timeout=1s").0);
+    assert!(
+        !cluster
+            .try_command(0, "create /lost --session-timeout=1s")
+            .0
+    );
     assert!(!cluster.ends(0));
     cluster.wait_for_log(0, "writing to the log failed");
 }

@@ -23,7 +23,7 @@ const READS: [&str; 15] = [
 ];
 
 /// Words of other tools, and what to write instead: the first of these that the command has.
-const HABITS: [(&str, &[&str]); 10] = [
+const HABITS: [(&str, &[&str]); 11] = [
     ("delete", &["remove", "set --remove"]),
     ("del", &["remove", "set --remove"]),
     ("rm", &["remove", "set --remove"]),
@@ -32,6 +32,7 @@ const HABITS: [(&str, &[&str]); 10] = [
     ("ls", &["list"]),
     ("ls2", &["ls -s"]),
     ("member", &["cluster status"]),
+    ("members", &["cluster status"]),
     ("read", &["get"]),
     ("rmr", &["deleteall"]),
 ];

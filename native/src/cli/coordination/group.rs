@@ -14,10 +14,9 @@ use super::lock::place;
 use super::options::RecipeRemote;
 use super::service::register;
 use crate::cli::args::payload::{in_json, shown};
-use crate::cli::console::failure::{Failure, MISUSED};
+use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::console::signals::ended;
-use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Remote;
 
 /// List the members of a group, or join it.
@@ -59,22 +58,6 @@ enum Command {
     },
 }
 
-/// Print the members of a group. This is the legacy form of `group list` and `group join`.
-#[derive(clap::Args)]
-pub(crate) struct MembersArgs {
-    #[command(flatten)]
-    remote: RecipeRemote,
-    /// Print the members again after each change, until Ctrl-C.
-    #[arg(short, long)]
-    follow: bool,
-    /// Join the group while this command runs. Other members see this string, such as an address.
-    #[arg(long, value_name = "TEXT", requires = "follow")]
-    join: Option<String>,
-    /// Group name (under /groups) or absolute path.
-    #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
-    path: Option<String>,
-}
-
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
         Command::List {
@@ -96,16 +79,6 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             }
         }
     }
-}
-
-pub(crate) fn members(args: MembersArgs) -> anyhow::Result<ExitCode> {
-    let Some(path) = args.path else {
-        print_error(
-            "specify a group; to list the cluster's members, run `otterkeeper cluster status`",
-        );
-        return Ok(ExitCode::from(MISUSED));
-    };
-    show(args.remote.into_remote(), path, args.follow, args.join)
 }
 
 /// Prints the members of a group, and joins it with a text.

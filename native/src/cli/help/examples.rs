@@ -398,6 +398,5 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
     ),
     ("delquota", ["delquota /app", "delquota -n /app"]),
     ("config", ["config", "config -s"]),
-    ("members", ["members workers", "members --json workers"]),
     ("status", ["status", "status --json"]),
 ];

@@ -28,12 +28,11 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.');
 
 /// Commands whose names of recipes lie below a znode of their own.
-const PLACES: [(&str, &str); 8] = [
+const PLACES: [(&str, &str); 7] = [
     ("lock", "/locks"),
     ("elect", "/elections"),
     ("leader", "/elections"),
     ("queue", "/queues"),
-    ("members", "/groups"),
     ("group", "/groups"),
     ("service", "/services"),
     ("settings", "/config"),
