@@ -25,19 +25,18 @@ fn reply(request: &str, id: u64, is_changed: bool, Course { roles, .. }: Course)
         (1, roles.0)
     };
     let member = |(id, role): (u64, Option<&str>)| {
-        Some(json!({ "id": id, "role": role?, "standing": role, "leads": id == leader }))
+        Some(json!({ "id": id, "role": role?, "leads": id == leader, "matched": "9" }))
     };
     let members = [(1, Some("voter")), (2, Some("voter")), (3, third)];
     let members = Vec::from_iter(members.into_iter().filter_map(member));
-    if !request.starts_with("GET /api/status") {
+    if !request.starts_with("GET /api/v1/status") {
         return json!({ "members": members });
     }
     // Each leader has its own term and configuration.
-    let number = leader.to_string();
     json!({
         "id": id, "role": if id == leader { "leader" } else { "follower" }, "cluster": "a",
-        "term": number, "configuration": number, "applied": "9", "last_index": "9",
-        "members": members, "peers": [{ "id": 3, "matched": "9" }],
+        "term": leader, "configuration": leader.to_string(), "applied": "9", "last_index": "9",
+        "members": members,
     })
 }
 

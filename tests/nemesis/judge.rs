@@ -151,7 +151,10 @@ pub(super) fn have_equal_trees(cluster: &Cluster) -> bool {
     let status = |number| {
         let answer = http(&cluster.member(number).http, "GET", "/api/v1/status")?.1;
         let status: Value = serde_json::from_str(&answer).ok()?;
-        Some((status["applied"].clone(), status["digest"].to_string()))
+        Some((
+            status["applied"].clone(),
+            status["digest"].as_str()?.to_owned(),
+        ))
     };
     let statuses = || (0..cluster.count()).map(status).collect::<Option<Vec<_>>>();
     let all = wait_until(

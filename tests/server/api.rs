@@ -189,6 +189,8 @@ fn the_cluster_is_seen_and_changed() {
     at("POST /api/v1/members/1/promote", b"", 409);
     at("POST /api/v1/members/77/replace", b"", 404);
     at("POST /api/v1/members/1/replace", b"", 409);
+    at("PUT /api/v1/members/7", b"{}", 400);
+    at("POST /api/v1/leader", b"{\"t\": 2}", 400);
     at("PUT /api/v1/members/7", b"{\"url\": \"foo\"}", 400);
     at(
         "PUT /api/v1/members/7",
@@ -213,15 +215,12 @@ fn the_cluster_is_seen_and_changed() {
         leader.code == 200 && leader.json()["id"] == other + 1
     });
 
-    // What there is not, and what older routes misread.
+    // What there is not.
     for (request, code, part) in [
         ("GET /api/v1/nothing", 404, "NO_ROUTE"),
         ("GET /api/members", 404, "NO_ROUTE"),
         ("POST /api/leader", 404, "NO_ROUTE"),
         ("POST /api/v1/status", 405, "WRONG_METHOD"),
-        ("GET /api/members/1", 405, "WRONG_METHOD"),
-        ("POST /api/members/4?url=ws://a:1&learn=true", 400, "learn"),
-        ("POST /api/transfer?t=2", 400, "unknown field"),
         ("GET /ws", 426, "ws://127.0.0.1:8080/ws"),
     ] {
         let (method, path) = request.split_once(' ').expect("a method and a path");

@@ -243,7 +243,7 @@ fn the_configuration_follows_members_that_come_back_at_each_others_addresses() {
     }
     cluster.set_addresses(&addresses);
     cluster.run_all();
-    let members = || get(&cluster, 0, "/api/status")["members"].take();
+    let members = || get(&cluster, 0, "/api/v1/status")["members"].take();
     wait_until("all have moved", members, |it| {
         (0..3).all(|at| it[at]["address"] == addresses[at])
     });

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use otterkeeper_rig::relay::Relay;
 use otterkeeper_tests::process::{
-    Cluster, Process, Request, Signal, binary, metric, signal, wait_until,
+    Cluster, Process, Request, Signal, binary, metric, signal, voters, wait_until,
 };
 
 use super::lifecycle::{add, get, run, wait_for_state};
@@ -56,7 +56,10 @@ fn a_request_is_dropped_when_its_caller_hangs_up() {
     assert!(add(&cluster, second).ends().success());
     signal(cluster.process(second), Signal::STOP);
     let leader = &cluster.member(0).http;
-    for line in ["DELETE /api/v1/sessions/9", "DELETE /api/members/2?force"] {
+    for line in [
+        "DELETE /api/v1/sessions/9",
+        "DELETE /api/v1/members/2?force",
+    ] {
         let mut caller = TcpStream::connect(leader).unwrap();
         let head = Request::new(leader, line).head();
         caller.write_all(head.as_bytes()).unwrap();
@@ -90,8 +93,8 @@ fn a_forced_removal_is_lost_with_its_leader_and_works_when_repeated() {
     assert!(command.log().contains("has not made the change"));
     // This write would follow the removal, if the old leader still held that.
     run(&cluster, old, "put /back yes");
-    let status = get(&cluster, old, "/api/status");
-    assert_eq!(status["voters"].as_array().unwrap().len(), 3, "{status}");
+    let status = get(&cluster, old, "/api/v1/status");
+    assert_eq!(voters(&status).len(), 3, "{status}");
     assert_eq!(status["change_pending"], false);
 
     // Forced, a removal is made although it leaves no majority until `old` is back.
@@ -101,8 +104,8 @@ fn a_forced_removal_is_lost_with_its_leader_and_works_when_repeated() {
     let mut again = Process::logged(&remove, again.args(["--server", &cluster.servers()]));
     wait_until(
         "the joint configuration is in force",
-        || get(&cluster, third, "/api/status")["voters"].take(),
-        |voters| voters.as_array().is_some_and(|it| it.len() == 2),
+        || voters(&get(&cluster, third, "/api/v1/status")),
+        |voters| voters.len() == 2,
     );
     cluster.run(old);
     assert!(again.ends().success(), "{}", again.log());

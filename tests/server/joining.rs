@@ -6,7 +6,7 @@ use std::fs;
 use std::thread::sleep;
 
 use otterkeeper_tests::process::{
-    Cluster, free_address, http, otterkeeper, wait_for_success, wait_until, word,
+    Cluster, Request, free_address, http, otterkeeper, voters, wait_for_success, wait_until, word,
 };
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ const AUTO_JOIN: [&str; 3] = [
 const A_WHILE: Duration = Duration::from_secs(3);
 
 fn status(cluster: &Cluster, number: usize) -> Value {
-    let reply = http(&cluster.member(number).http, "GET", "/api/status");
+    let reply = http(&cluster.member(number).http, "GET", "/api/v1/status");
     reply
         .and_then(|(_, body)| serde_json::from_str(&body).ok())
         .unwrap_or_default()
@@ -32,6 +32,16 @@ fn wait_for_status(cluster: &Cluster, number: usize, field: &str, value: &Value)
         &what,
         || status(cluster, number),
         |status| status[field] == *value,
+    );
+}
+
+#[track_caller]
+fn wait_for_voters(cluster: &Cluster, number: usize, expected: &[u64]) {
+    let what = format!("server {} has the voters {expected:?}", number + 1);
+    wait_until(
+        &what,
+        || voters(&status(cluster, number)),
+        |voters| voters == expected,
     );
 }
 
@@ -63,11 +73,11 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
     lose(&mut cluster, 0);
     cluster.run(0);
     at(&cluster, 0, &["get", "/kept"]);
-    wait_for_status(&cluster, 0, "voters", &json!([1, 2, 3]));
+    wait_for_voters(&cluster, 0, &[1, 2, 3]);
 
     cluster.add(4);
     cluster.run(3);
-    wait_for_status(&cluster, 3, "voters", &json!([1, 2, 3, 4]));
+    wait_for_voters(&cluster, 3, &[1, 2, 3, 4]);
 
     at(&cluster, 0, &["cluster", "remove", "4"]);
     lose(&mut cluster, 3);
@@ -142,7 +152,7 @@ fn two_empty_members_of_three_wait_for_recover() {
     put_back();
     wait_for_success(&["recover", "--data", &cluster.data(2).display().to_string()]);
     cluster.run(2);
-    wait_for_status(&cluster, 0, "voters", &json!([1, 2, 3]));
+    wait_for_voters(&cluster, 0, &[1, 2, 3]);
     at(&cluster, 0, &["get", "/kept"]);
 }
 
@@ -162,7 +172,7 @@ fn a_restored_cluster_serves_once_a_majority_has_joined_and_from_then_on() {
     cluster.stop(0);
     cluster.run(0);
     for number in [4, 0] {
-        wait_for_status(&cluster, number, "voters", &json!([1, 5]));
+        wait_for_voters(&cluster, number, &[1, 5]);
         let member = cluster.member(number);
         let (code, why) = http(&member.http, "GET", "/readyz").expect("it runs");
         assert!(code == 503 && why.contains("cluster add"), "{why}");
@@ -217,7 +227,7 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
         cluster.add(number as u64 + 1);
         cluster.run(number);
     }
-    wait_for_status(&cluster, 2, "voters", &json!([1, 2, 3, 4, 5]));
+    wait_for_voters(&cluster, 2, &[1, 2, 3, 4, 5]);
     wait_for_status(&cluster, 2, "change_pending", &json!(false));
     let file = cluster.folder().join("backup").display().to_string();
     at(&cluster, 2, &["backup", &file]);
@@ -244,10 +254,14 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
     let printed = refusal(0, &["cluster", "add", "2", &url]);
     assert!(printed.contains("keep one of them"), "{printed}");
     let server = &cluster.member(0).http;
-    let (code, why) = http(server, "POST", &format!("/api/members/2?url={url}")).expect("it runs");
+    let request = Request::new(server, "PUT /api/v1/members/2");
+    let reply = request
+        .body(json!({ "url": url }).to_string())
+        .send()
+        .unwrap();
     assert!(
-        code == 409 && why.contains("has served clients are still running"),
-        "{why}"
+        reply.code == 409 && reply.body.contains("has served clients are still running"),
+        "{reply:?}"
     );
     // Asked at the old cluster, no command changes the new one.
     for args in [
@@ -261,6 +275,6 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
             "{printed}"
         );
     }
-    assert_eq!(status(&cluster, 0)["voters"], json!([1]));
+    assert_eq!(voters(&status(&cluster, 0)), [1]);
     at(&cluster, 2, &["create", "/served"]);
 }

@@ -20,7 +20,7 @@ async fn a_loading_member_never_claims_to_be_empty() {
             .await
             .unwrap();
     }
-    for route in ["/api/status", "/api/v1/status", "/readyz"] {
+    for route in ["/api/v1/status", "/readyz"] {
         cluster.kill(0);
         cluster.run(0);
         // No pause between requests, because loading is brief.

@@ -116,7 +116,7 @@ fn a_lost_disk_waits_until_it_is_swapped_in() {
     says(&cluster, &["replace", "1"], Ok("member 1 is replaced"));
     same_members(&cluster, &[0, 1, 2], &["voter"; 3]);
 
-    // The way of earlier versions: with --join, remove and add.
+    // The other way: with --join, remove and add.
     cluster.kill(2);
     cluster.wipe(2, true);
     cluster.run(2);
@@ -382,7 +382,7 @@ fn says(cluster: &Cluster, words: &[&str], expected: Result<&str, &str>) {
 }
 
 fn status(cluster: &Cluster, member: usize) -> Value {
-    let answer = http(&cluster.member(member).http, "GET", "/api/status");
+    let answer = http(&cluster.member(member).http, "GET", "/api/v1/status");
     let text = answer.map_or_else(String::new, |(_, body)| body);
     serde_json::from_str(&text).unwrap_or(Value::Null)
 }
@@ -412,13 +412,15 @@ fn statuses(cluster: &Cluster, members: &[usize]) -> Vec<Value> {
 
 /// Waits until these members agree on the members and their roles.
 #[track_caller]
-fn same_members(cluster: &Cluster, members: &[usize], standings: &[&str]) {
+fn same_members(cluster: &Cluster, members: &[usize], roles: &[&str]) {
     let agrees = |status: &Value| {
         let listed = status["members"].as_array().into_iter().flatten();
-        let listed: Vec<&str> = listed.filter_map(|m| m["standing"].as_str()).collect();
-        listed == standings && status["change_pending"] == false
+        let listed: Vec<&str> = listed
+            .filter_map(|member| member["role"].as_str())
+            .collect();
+        listed == roles && status["change_pending"] == false
     };
-    let what = format!("the members at {members:?} list {standings:?}");
+    let what = format!("the members at {members:?} list {roles:?}");
     wait_until(
         &what,
         || statuses(cluster, members),

@@ -18,7 +18,7 @@ pub use otterkeeper_rig::wait::{WAIT_TIMEOUT, wait_until};
 use tempfile::TempDir;
 
 pub use self::cluster::{Cluster, credentials};
-pub use self::probe::{hello, http, metric};
+pub use self::probe::{hello, http, metric, voters};
 pub use self::programs::{
     binary, build, feed, otterkeeper, python, python_of, serve_zoo_cfg, wait_for_success,
 };

@@ -7,7 +7,8 @@ use std::thread::sleep;
 
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Cluster, Member, http, otterkeeper, python, temp_folder, wait_for_success, wait_until, word,
+    Cluster, Member, http, otterkeeper, python, temp_folder, voters, wait_for_success, wait_until,
+    word,
 };
 use serde_json::{Value, json};
 
@@ -111,8 +112,18 @@ impl Ensemble {
         let what = format!("server {id} has {field} = {value}");
         wait_until(
             &what,
-            || self.get(id, "/api/status"),
+            || self.get(id, "/api/v1/status"),
             |status| status[field] == *value,
+        );
+    }
+
+    #[track_caller]
+    fn wait_for_voters(&self, id: u64, expected: &[u64]) {
+        let what = format!("server {id} has the voters {expected:?}");
+        wait_until(
+            &what,
+            || voters(&self.get(id, "/api/v1/status")),
+            |voters| voters == expected,
         );
     }
 
@@ -187,7 +198,7 @@ fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
     ensemble.kill(large);
     ensemble.at(256, &["cluster", "transfer", "0"]);
     ensemble.wait_for_status(256, "leader", &json!(0));
-    let term = ensemble.get(256, "/api/status")["term"].clone();
+    let term = ensemble.get(256, "/api/v1/status")["term"].clone();
     ensemble.kill(0);
     ensemble.run(256);
     ensemble.wait_for_status(256, "term", &term);
@@ -209,7 +220,7 @@ fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
         ensemble.at(256, &["cluster", "remove", "0"]),
         "member 0 is removed\n"
     );
-    ensemble.wait_for_status(256, "voters", &json!([256, large]));
+    ensemble.wait_for_voters(256, &[256, large]);
 }
 
 #[test]
@@ -225,7 +236,7 @@ fn reconfig_adds_servers_that_list_themselves() {
         assert!(config.starts_with(&ensemble.lines()), "{config}");
         ensemble.at(id, &["get", "/before"]);
     }
-    ensemble.wait_for_status(5, "voters", &json!([1, 2, 3, 4]));
+    ensemble.wait_for_voters(5, &[1, 2, 3, 4]);
 
     // No member puts the address of its own file back after a reconfig has named another one.
     let renamed = ensemble
@@ -275,7 +286,7 @@ fn after_a_rolling_restart_with_new_lines_the_logged_commands_add_the_servers() 
         "member 7 is a learner\n"
     );
     (4..=7).for_each(|id| ensemble.wait(id));
-    ensemble.wait_for_status(7, "voters", &json!([1, 2, 3, 4]));
+    ensemble.wait_for_voters(7, &[1, 2, 3, 4]);
 
     ensemble.kill(4);
     ensemble.servers.remove(&4);

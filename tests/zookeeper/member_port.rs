@@ -21,7 +21,11 @@ const DATA: [&str; 11] = [
     "GET /api/v1/watches",
     "GET /commands/dump",
 ];
-const CLUSTER: [&str; 3] = ["GET /api/status", "GET /metrics", "DELETE /api/v1/leader"];
+const CLUSTER: [&str; 3] = [
+    "GET /api/v1/status",
+    "GET /metrics",
+    "DELETE /api/v1/leader",
+];
 
 fn start(flags: &[&str]) -> Cluster {
     let (mut cluster, mut lines) = (Cluster::prepare(2, flags), String::new());

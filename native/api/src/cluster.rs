@@ -6,13 +6,13 @@ mod may_stop;
 mod samples;
 mod tolerance;
 mod troubles;
-mod unfit;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::troubles::{Trouble, readable};
 use crate::Decimal;
-use crate::names::{MemberRole, Reason, Role, State, Stream};
+use crate::names::{MemberRole, Reason, Role, State, Stream, Unfit};
+use crate::status::{Lifecycle, Status};
 use crate::top::Rates;
 
 /// All members and their reports. Anything that is not known is absent.
@@ -23,7 +23,7 @@ pub struct Cluster {
     /// The state of the server that was asked.
     pub state: State,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub lifecycle: Option<crate::status::Lifecycle>,
+    pub lifecycle: Option<Lifecycle>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
     /// The server that was asked.
@@ -61,7 +61,7 @@ impl Cluster {
     #[must_use]
     pub fn leader(&self) -> Option<(u64, &Report)> {
         self.reports()
-            .filter(|(_, report)| report.role == Some(Role::Leader))
+            .filter(|(_, report)| report.role == Role::Leader)
             .max_by_key(|(_, report)| report.term)
     }
 
@@ -102,104 +102,75 @@ pub struct ClusterMember {
     pub report: Option<Report>,
 }
 
-/// What a member reports about itself. Older versions report less.
+/// What a member reports about itself.
+// The page reads only the fields at this level, so some of them repeat `status`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Report {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub lifecycle: Option<crate::status::Lifecycle>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub version: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub role: Option<Role>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub halted: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub term: Option<u64>,
+    pub lifecycle: Lifecycle,
+    pub version: String,
+    pub role: Role,
+    pub halted: bool,
+    pub term: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voted_for: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<u64>,
     /// The index of the last committed entry.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub committed: Option<Decimal>,
+    pub committed: Decimal,
     /// The index of the last entry applied to the state that clients see.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub applied: Option<Decimal>,
+    pub applied: Decimal,
     /// The index of the last entry on the member's disk.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub durable: Option<Decimal>,
+    pub durable: Decimal,
     /// The index of the first entry in memory.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub first: Option<Decimal>,
+    pub first: Decimal,
     /// The index of the last entry of the log.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub last: Option<Decimal>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_term: Option<u64>,
+    pub last: Decimal,
+    pub last_term: u64,
     /// The size of the entries in memory.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub log_bytes: Option<u64>,
+    pub log_bytes: u64,
     /// The index of the last entry in the latest snapshot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Decimal>,
     /// The checksum of the state at `applied`. Members with the same `applied` have the same checksum.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub digest: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub znodes: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub data_bytes: Option<u64>,
+    pub digest: String,
+    pub znodes: u64,
+    pub data_bytes: u64,
     /// Sessions in the whole cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub sessions: Option<u64>,
+    pub sessions: u64,
     /// Client connections to this member.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub connections: Option<u64>,
+    pub connections: u64,
     /// Watches set by this member's clients.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub watches: Option<u64>,
+    pub watches: u64,
     /// Writes from this member's clients that have not been applied yet.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub pending: Option<u64>,
+    pub pending: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
     /// CPU time since the server started.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub cpu_ms: Option<u64>,
+    pub cpu_ms: u64,
     /// Reads since the server started.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reads: Option<u64>,
+    pub reads: u64,
     /// Creates, data changes, deletes and transactions since the server started.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub writes: Option<u64>,
+    pub writes: u64,
     /// Log writes that have reached the disk since the server started.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub syncs: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub disk_nearly_full: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub only_deletes: Option<bool>,
+    pub syncs: u64,
+    pub disk_nearly_full: bool,
+    pub only_deletes: bool,
     /// Every reason why the member is unfit.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub unfit: Option<Vec<crate::names::Unfit>>,
-    /// Most of its `/api/v1/status`, without what only administrators see.
+    pub unfit: Vec<Unfit>,
+    /// Its `/api/v1/status`, without what only administrators see.
     // The page has no use for it, and stays smaller without.
     #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub status: Option<Box<crate::status::Summary>>,
+    pub status: Box<Status>,
     pub links: Vec<Link>,
     /// The last 32 changes of role, term or leader, oldest first.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub changes: Option<Vec<RoleChange>>,
+    pub changes: Vec<RoleChange>,
     /// The time since the member loaded its data.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub uptime_ms: Option<u64>,
+    pub uptime_ms: u64,
     /// The traffic of this member's clients in the last five to ten seconds.
     #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub load: Option<Rates>,
+    pub load: Rates,
     /// What has slowed it down in the last five minutes.
     #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -212,8 +183,7 @@ pub struct Report {
 #[serde(default)]
 pub struct Link {
     pub to: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub up: Option<bool>,
+    pub up: bool,
     /// The round-trip time of the last ping, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
@@ -224,10 +194,8 @@ pub struct Link {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub silent_ms: Option<u64>,
     /// Bytes of messages since the server started.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub sent_bytes: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub received_bytes: Option<u64>,
+    pub sent_bytes: u64,
+    pub received_bytes: u64,
     /// From the leader: the last log entry that the other member has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub matched: Option<Decimal>,

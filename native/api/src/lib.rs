@@ -16,7 +16,6 @@ mod decimal;
 pub mod dev;
 mod error;
 pub mod figures;
-pub mod legacy;
 pub mod members;
 pub mod names;
 #[cfg(feature = "openapi")]

@@ -13,7 +13,7 @@ pub struct Members {
     /// The empty servers that have asked this member to be added.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<Applicant>,
-    /// The members that a change has yet to add, promote or remove, from feature level 4 on.
+    /// The members that a change has yet to add, promote or remove.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub pending: Vec<PendingChange>,
 }
@@ -40,7 +40,7 @@ pub struct PendingChange {
     pub unreachable: Vec<u64>,
 }
 
-/// The words by which [`still_pending`] is told from a refusal.
+/// The words by which [`still_pending`] is distinguished from a refusal.
 pub const STILL_PENDING: &str = "is still pending";
 
 /// Why a request has stopped waiting for a change that goes on.
@@ -83,14 +83,12 @@ pub struct Member {
     pub stream: Option<Stream>,
 }
 
-// Also the query of `POST /api/members/{id}`, which promotes a learner if there is no `url`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewMember {
     /// `ws://HOST:PORT`
-    #[cfg_attr(feature = "openapi", schemars(required))]
-    pub url: Option<String>,
+    pub url: String,
     /// Add a learner, which receives the log but does not vote.
     #[serde(default)]
     pub learner: bool,
@@ -136,12 +134,10 @@ pub struct Disconnected {
     pub count: u64,
 }
 
-// Also the query of `POST /api/transfer`, where the field is called `to`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NextLeader {
     /// The next leader. The default is the member whose log is most complete.
-    #[serde(alias = "to")]
     pub id: Option<u64>,
 }

@@ -11,7 +11,7 @@ use crate::figures::{Figures, FiguresQuery};
 use crate::members::{
     DisconnectQuery, Disconnected, ForceQuery, Member, Members, NewMember, NextLeader,
 };
-use crate::status::Status;
+use crate::status::StatusReply;
 use crate::take_over::{TakeOver, TakeOverQuery};
 use crate::top::{Top, TopQuery};
 use crate::znodes::{Changed, ExportQuery, GetQuery, PutQuery, Znode};
@@ -80,7 +80,7 @@ pub fn description() -> Value {
 
 fn monitoring(api: &mut Document) {
     api.add("get /status", "The state of this server")
-        .json::<Status>((200, "The state."))
+        .json::<StatusReply>((200, "The state."))
         .errors(&[UNAVAILABLE]);
     let cluster = (200, "The cluster.");
     api.add("get /cluster", "All members and their reports")
@@ -195,7 +195,7 @@ fn members(api: &mut Document) {
         "post /members/{id}/cancel",
         "Cancel a member's pending change",
     ))
-    .details("The member keeps the role that it has reached. Needs feature level 4.")
+    .details("The member keeps the role that it has reached.")
     .empty((204, "The change was cancelled."))
     .errors(ADMINISTRATION)
     .errors(&[NO_CHANGE]);

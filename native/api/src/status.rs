@@ -4,21 +4,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::Decimal;
 use crate::members::{Member, PendingChange};
-use crate::names::{Role, State};
+use crate::names::{MemberRole, Role, State};
 
 /// The state of a server, with fewer fields until it is part of a cluster.
 #[derive(Clone, Debug, Serialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(untagged)]
-pub enum Status {
-    Member(Box<MemberStatus>),
+pub enum StatusReply {
+    Member(Box<Status>),
     Waiting(WaitingStatus),
 }
 
-/// The state of a server that is `forming` or `joining`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+/// The fields of the status that a server has while it is `forming` or `joining`.
+// It is only written. Readers take it for a `Status`.
+#[derive(Clone, Debug, Serialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
-#[serde(default)]
 pub struct WaitingStatus {
     pub state: State,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -28,33 +28,26 @@ pub struct WaitingStatus {
     pub waits_for: Option<String>,
     /// How many other members this server is connected to.
     pub peers_reached: usize,
+    /// The other servers that it knows of.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_members: Vec<Address>,
     /// What an operator should look into. Absent if there is nothing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
 }
 
-/// The state of a server that is `running` or `removed`.
+/// The state of a server.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
-pub struct MemberStatus {
-    #[serde(flatten)]
-    pub summary: Summary,
-    pub term: u64,
-    pub members: Vec<Member>,
-    /// The index of the last committed entry.
-    pub committed: Decimal,
-}
-
-// What this route and `/api/status` have in common.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
-#[serde(default)]
-pub struct Summary {
+pub struct Status {
     pub state: State,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lifecycle: Option<Lifecycle>,
     pub version: String,
+    /// What is missing before the cluster can be formed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
     /// The cluster's feature level, as far as this member has applied the log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub feature_level: Option<u32>,
@@ -67,21 +60,37 @@ pub struct Summary {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<u64>,
     pub role: Role,
+    pub term: u64,
     pub leader: Option<u64>,
-    /// The `leader-priority` setting. Absent from versions that ignore priorities.
+    /// The `leader-priority` setting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader_priority: Option<u32>,
+    pub members: Vec<Member>,
+    /// The index of the entry that holds `members`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub configuration: Option<Decimal>,
+    /// The other servers that it knows of. Absent from a report.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_members: Vec<Address>,
     /// Whether a membership change is in progress.
     pub change_pending: bool,
-    /// What is left of that change, from feature level 4 on.
+    /// What is left of that change.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub pending: Vec<PendingChange>,
     /// How many other members this server is connected to.
     pub peers_reached: usize,
+    /// The index of the last entry of the log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_index: Option<Decimal>,
+    /// The index of the last committed entry.
+    pub committed: Decimal,
     /// The index of the last entry applied to the state that clients see.
     pub applied: Decimal,
     /// The index of the last entry on this member's disk.
     pub durable: Decimal,
+    /// The checksum of the state at `applied`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
     pub znodes: u64,
     pub data_bytes: u64,
     /// Sessions in the whole cluster.
@@ -96,7 +105,7 @@ pub struct Summary {
     /// see names and addresses. Absent if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub config_writers: Vec<String>,
-    /// Whether `enforce-auth` makes its clients log in. Absent before 0.1.6.
+    /// Whether `enforce-auth` makes its clients log in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub requires_login: Option<bool>,
     /// Whether free disk space is below the `disk-reserve-bytes` setting.
@@ -114,6 +123,62 @@ pub struct Summary {
     /// What an operator should look into. Absent if there is nothing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
+}
+
+impl Status {
+    /// Whether the server is in this state of its lifecycle.
+    #[must_use]
+    pub fn is_in(&self, state: &str) -> bool {
+        let lifecycle = self.lifecycle.as_ref();
+        lifecycle.is_some_and(|lifecycle| lifecycle.state == state)
+    }
+
+    /// What has to happen before the server can take part in a serving cluster.
+    #[must_use]
+    pub fn obstacle(&self) -> Option<&str> {
+        if self.is_in("provisional") || self.is_in("yielded") || self.is_in("old-copy") {
+            return self.lifecycle.as_ref()?.waits_for.as_deref();
+        }
+        self.waits_for.as_deref()
+    }
+
+    /// The voters' IDs. During a membership change, those of the new set.
+    #[must_use]
+    pub fn voters(&self) -> Vec<u64> {
+        let votes =
+            |member: &&Member| matches!(member.role, MemberRole::Voter | MemberRole::Incoming);
+        self.members
+            .iter()
+            .filter(votes)
+            .map(|member| member.id)
+            .collect()
+    }
+
+    /// The IDs and addresses of the other servers. `other_members` takes precedence over `members`.
+    pub fn other_addresses(&self) -> impl Iterator<Item = (u64, &str)> {
+        let known = self
+            .other_members
+            .iter()
+            .map(|other| (other.id, &*other.http));
+        let configured = self
+            .members
+            .iter()
+            .map(|member| (member.id, &*member.address));
+        known.chain(configured.filter(|(id, address)| {
+            let is_known = self.other_members.iter().any(|other| other.id == *id);
+            Some(*id) != self.id && !is_known && !address.is_empty()
+        }))
+    }
+}
+
+/// Where another server is reached.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Address {
+    pub id: u64,
+    /// HOST:PORT. In a reply from the `admin-listen` port, that server's `admin-listen` port.
+    pub http: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -243,7 +308,35 @@ impl Warning {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{from_value, json};
+
     use super::*;
+
+    #[test]
+    fn waiting_and_newer_servers_are_understood() {
+        let waiting = json!({ "state": "forming", "waits_for": "member 3" });
+        let waiting: Status = from_value(waiting).unwrap();
+        assert_eq!((waiting.id, waiting.obstacle()), (None, Some("member 3")));
+
+        let newer = json!({
+            "state": "running", "id": 2, "role": "witness", "committed": "18446744073709551615",
+            "zone": ["a"], "members": [{ "id": 2, "role": "witness", "weight": 3 }],
+        });
+        let newer: Status = from_value(newer).unwrap();
+        assert_eq!((newer.id, newer.role), (Some(2), Role::Unknown));
+        assert_eq!(newer.committed, Decimal(u64::MAX));
+        assert_eq!(newer.members[0].role, MemberRole::Unknown);
+    }
+
+    #[test]
+    fn a_member_without_a_known_address_is_sought_at_its_configured_one() {
+        let members = [1, 2, 3].map(|id| json!({ "id": id, "address": format!("h:{id}") }));
+        let known = json!([{ "id": 2, "http": "admin:2" }]);
+        let status = json!({ "id": 1, "members": members, "other_members": known });
+        let status: Status = from_value(status).unwrap();
+        let addresses = Vec::from_iter(status.other_addresses());
+        assert_eq!(addresses, [(2, "admin:2"), (3, "h:3")]);
+    }
 
     #[test]
     fn the_manual_lists_every_kind_of_warning() {

@@ -8,7 +8,9 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use otterkeeper_tests::process::{Process, Signal, binary, readdress, temp_folder, wait_until};
+use otterkeeper_tests::process::{
+    Process, Signal, binary, readdress, temp_folder, voters, wait_until,
+};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -223,16 +225,16 @@ impl Operator {
 
     /// Waits until these members name each other as the only voters, and each status is ready.
     #[track_caller]
-    pub(crate) fn wait_for_members(&self, voters: &[u64], is_ready: fn(&Value) -> bool) {
+    pub(crate) fn wait_for_members(&self, ids: &[u64], is_ready: fn(&Value) -> bool) {
         let report = || {
             let output = self.output(DESK, "otterkeeper cluster status --json");
             serde_json::from_slice::<Value>(&output.stdout).unwrap_or_default()
         };
-        wait_until(&format!("{voters:?} vote"), report, |report| {
+        wait_until(&format!("{ids:?} vote"), report, |report| {
             let members = report["members"].as_array().into_iter().flatten();
             let statuses = members.map(|member| &member["status"]);
-            let ready = statuses.filter(|it| it["voters"] == Value::from(voters) && is_ready(it));
-            ready.count() == voters.len()
+            let ready = statuses.filter(|status| voters(status) == ids && is_ready(status));
+            ready.count() == ids.len()
         });
     }
 }

@@ -24,3 +24,11 @@ pub fn metric(address: &str, name: &str) -> Option<u64> {
 pub fn hello(zxid: u64, timeout_ms: u32) -> Vec<u8> {
     Jute::hello(zxid.cast_signed(), timeout_ms.cast_signed()).framed()
 }
+
+/// The IDs of the voters in a server's `/api/v1/status`. During a change, those of the new set.
+#[must_use]
+pub fn voters(status: &serde_json::Value) -> Vec<u64> {
+    let members = status["members"].as_array().into_iter().flatten();
+    let voters = members.filter(|member| member["role"] == "voter" || member["role"] == "incoming");
+    voters.filter_map(|member| member["id"].as_u64()).collect()
+}

@@ -185,7 +185,7 @@ impl Site {
     }
 
     pub(super) fn status(&self, id: usize) -> String {
-        let (_, body) = http(&self.quorum(id), "GET", "/api/status").expect("it runs");
+        let (_, body) = http(&self.quorum(id), "GET", "/api/v1/status").expect("it runs");
         body
     }
 

@@ -49,8 +49,7 @@ impl Cluster {
     /// A member's client connections; 0 if it does not answer.
     #[must_use]
     pub fn connections(&self, member: u64) -> u64 {
-        let count = self.report(member).and_then(|report| report.connections);
-        count.unwrap_or_default()
+        self.report(member).map_or(0, |report| report.connections)
     }
 }
 

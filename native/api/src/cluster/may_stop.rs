@@ -1,5 +1,4 @@
-//! Whether a member may stop now. The route and the command line both decide it here, so that the
-//! command also works with servers that lack the route.
+//! Whether a member may stop now. The route and the command line both decide it here.
 
 use core::time::Duration;
 
@@ -43,7 +42,7 @@ impl Cluster {
     fn is_unfit(&self, id: u64, why: Unfit) -> bool {
         let member = self.members.iter().find(|it| it.id == id);
         let report = member.and_then(fresh_report);
-        report.is_some_and(|it| it.unfitness().contains(&why))
+        report.is_some_and(|report| report.unfit.contains(&why))
     }
 
     fn can_do_without(&self, id: u64) -> Result<(), String> {
@@ -94,16 +93,10 @@ mod tests {
             ("leader", Value::Null),
             ("last", json!("7")),
             ("halted", json!(true)),
-            ("disk_nearly_full", json!(true)),
             ("unfit", json!(["full_disk"])),
             ("unfit", json!(["wrong_clock", "damaged_files"])),
             ("unfit", json!(["lost_directory"])),
             ("unfit", json!(["corrupt_memory"])),
-            ("status", old_damage("so do not restart it")),
-            (
-                "status",
-                old_damage("this member loses its data when it stops"),
-            ),
             ("status", json!({ "outage": "its disk has stalled" })),
         ] {
             assert_eq!(
@@ -114,35 +107,27 @@ mod tests {
         }
     }
 
-    /// The status of version 0.1.4.
-    fn old_damage(message: &str) -> Value {
-        json!({ "warnings": [{ "kind": "damage", "message": message }] })
-    }
-
     #[test]
     fn a_wrong_clock_or_a_rejected_snapshot_keeps_nobody_from_stopping() {
         let change = |all: &mut [Value]| {
             all[1]["report"]["unfit"] = json!(["wrong_clock"]);
-            all[2]["report"]["status"] = old_damage("this member is verifying its own state");
+            all[2]["report"]["status"] = json!({ "warnings": [{ "kind": "damage" }] });
         };
         assert_eq!(allowed(THREE, change), [1, 2, 3]);
     }
 
     #[test]
     fn corrupt_memory_may_always_restart_and_damage_is_warned_of() {
-        let old = old_damage("Its files were kept, so restart it to load them");
-        for (field, value) in [("unfit", json!(["corrupt_memory"])), ("status", old)] {
-            let cluster = cluster(THREE, |all| {
-                all[1]["report"]["unfit"] = json!(["damaged_files"]);
-                all[2]["report"][field] = value;
-            });
-            let allowed = [1, 2, 3].map(|id| cluster.may_stop(id).is_ok());
-            assert_eq!(allowed, [false, false, true]);
-            let [sound, damaged, corrupt] = [1, 2, 3].map(|id| cluster.stop_warning(id));
-            assert_eq!(sound, None);
-            assert!(damaged.unwrap().contains("might not start again"));
-            assert!(corrupt.unwrap().contains("writes may pause"));
-        }
+        let cluster = cluster(THREE, |all| {
+            all[1]["report"]["unfit"] = json!(["damaged_files"]);
+            all[2]["report"]["unfit"] = json!(["corrupt_memory"]);
+        });
+        let allowed = [1, 2, 3].map(|id| cluster.may_stop(id).is_ok());
+        assert_eq!(allowed, [false, false, true]);
+        let [sound, damaged, corrupt] = [1, 2, 3].map(|id| cluster.stop_warning(id));
+        assert_eq!(sound, None);
+        assert!(damaged.unwrap().contains("might not start again"));
+        assert!(corrupt.unwrap().contains("writes may pause"));
     }
 
     #[test]

@@ -13,6 +13,7 @@ pub(super) fn cluster(roles: &str, change: impl FnOnce(&mut [Value])) -> Cluster
     let mut members = Vec::from_iter(ids.zip(roles.split(' ')).map(|(id, role)| {
         let report = json!({
             "leader": 1, "term": 2, "committed": "50000", "last": "50000", "links": links,
+            "uptime_ms": 3_600_000,
         });
         json!({ "id": id, "role": role, "state": "running", "age_ms": 0, "report": report })
     }));

@@ -30,7 +30,7 @@ impl Cluster {
     #[must_use]
     pub fn is_link_down(&self, one: u64, other: u64) -> bool {
         let ends = [self.link(one, other), self.link(other, one)];
-        ends.iter().flatten().any(|link| link.up == Some(false))
+        ends.iter().flatten().any(|link| !link.up)
     }
 }
 
@@ -148,22 +148,17 @@ fn flaw(member: &ClusterMember, leader: u64, lead: &Report) -> Option<&'static s
     let link = lead.links.iter().find(|link| link.to == member.id);
     let stream = link.and_then(|link| link.stream);
     // Under load, the leader's report can be thousands of entries newer than the member's.
-    let indexes = [
-        lead.committed,
-        report.last,
-        link.and_then(|link| link.matched),
-    ];
-    let [needed, reported, matched] = indexes.map(|index| index.unwrap_or_default().0);
-    let logged = reported.max(matched);
-    let has_outage = report.status.iter().any(|status| status.outage.is_some());
+    let matched = link.and_then(|link| link.matched).unwrap_or_default();
+    let (needed, logged) = (lead.committed.0, report.last.0.max(matched.0));
+    let has_outage = report.status.outage.is_some();
     if report.leader != Some(leader) || report.term != lead.term {
         Some("does not follow the leader")
     } else if stream == Some(Stream::Snapshot) || needed.saturating_sub(logged) > LONGEST_LAG {
         Some("is still catching up")
-    } else if member.state != State::Running || report.halted == Some(true) || has_outage {
+    } else if member.state != State::Running || report.halted || has_outage {
         Some("is not serving clients")
     } else {
-        report.unfitness().iter().find_map(|why| match why {
+        report.unfit.iter().find_map(|why| match why {
             Unfit::CorruptMemory => Some("has corrupt memory"),
             Unfit::FullDisk => Some("has a nearly full disk"),
             Unfit::DamagedFiles => Some("has a damaged file"),
@@ -177,7 +172,7 @@ fn flaw(member: &ClusterMember, leader: u64, lead: &Report) -> Option<&'static s
 
 fn reaches(member: &ClusterMember, other: u64) -> bool {
     let mut links = member.report.iter().flat_map(|report| &report.links);
-    member.id == other || links.any(|link| link.to == other && link.up != Some(false))
+    member.id == other || links.any(|link| link.to == other && link.up)
 }
 
 #[cfg(test)]

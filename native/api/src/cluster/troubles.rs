@@ -125,7 +125,7 @@ impl Cluster {
             };
             let report = self.report(peer);
             self.is_link_down(member, peer)
-                || report.is_none_or(|report| report.uptime_ms.is_some_and(has_restarted))
+                || report.is_none_or(|report| has_restarted(report.uptime_ms))
         });
         is_peer_away || pauses.any(|pause| pause.explains(trouble))
     }

@@ -5,7 +5,6 @@
 //! Viewers of the cluster share one [`survey`], which runs only while there are any.
 
 mod clients;
-mod older;
 mod report;
 mod survey;
 mod top;
@@ -57,7 +56,7 @@ pub(crate) enum Question {
     MetricHistory,
     /// Its clients.
     Sessions(SessionFilter),
-    /// Its clients and members without TLS. An older version would ignore a field in the filter, and list all.
+    /// Its clients and members without TLS.
     Plain(SessionFilter),
     /// What they watch.
     Watches(WatchFilter),
@@ -165,10 +164,8 @@ pub(crate) async fn disconnect(
     member: NodeId,
     query: DisconnectQuery,
 ) -> Result<Disconnected, String> {
-    let answer = ask(peers, member, &Question::Disconnect(query)).await;
-    let answer =
-        answer.and_then(|answer| serde_json::from_value(answer).map_err(|error| error.to_string()));
-    answer.map_err(|why| format!("{why}; moving clients needs version 0.1.6 or later"))
+    let answer = ask(peers, member, &Question::Disconnect(query)).await?;
+    serde_json::from_value(answer).map_err(|error| error.to_string())
 }
 
 fn shed_clients(node: &NodeHandle, query: DisconnectQuery) -> Disconnected {
@@ -194,7 +191,6 @@ async fn ask(peers: &Peers, id: NodeId, question: &Question) -> Result<Value, St
     let no_answer = || format!("member {id} is not responding");
     let answer = peers.ask(id, json!(question)).map_err(|why| match why {
         NotAsked::Away => format!("there is no connection to member {id}"),
-        NotAsked::Older => format!("member {id} runs an older version, which does not report this"),
         NotAsked::Busy => no_answer(),
     })?;
     let limit = match question {

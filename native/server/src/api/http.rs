@@ -28,7 +28,7 @@ use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
+use axum::routing::get;
 use axum::{Extension, Router};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
@@ -37,7 +37,7 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::Role as Side;
 
-use self::v1::{cluster, leader, members, status};
+use self::v1::{cluster, status};
 use super::cluster_report::{Survey, answer_members};
 use super::zookeeper::Monitor;
 use crate::net::transport::Endpoint;
@@ -96,15 +96,6 @@ pub(crate) async fn serve_behind(
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(status::ready))
         .merge(metrics.clone())
-        .route("/api/status", get(status::show_older))
-        .route(
-            "/api/transfer",
-            post(leader::transfer_by_query).delete(leader::cancel_in_text),
-        )
-        .route(
-            "/api/members/{id}",
-            post(members::set_by_query).delete(members::remove_by_query),
-        )
         .route("/peer", get(member))
         .route("/ws", get(client_upgrade::accept))
         .merge(commands.clone())

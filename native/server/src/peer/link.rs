@@ -359,7 +359,6 @@ impl Peers {
         peer.advertised.replace(Advertised::of(hello));
         peer.budget.set(hello.budget);
         peer.process.replace(hello.process.clone());
-        peer.questions.are_answered.set(hello.answers);
         let is_control = matches!(hello.lane, LaneKind::Control);
         if is_control {
             self.lifecycle().tell(Input::Linked {

@@ -1,9 +1,6 @@
 //! Questions that members ask each other for people, beside the messages of their nodes: what a member does, and which
 //! clients it has. They are texts on the connections that members have anyway, so only members ask. `cluster_report` knows what they
 //! mean.
-//!
-//! Members of earlier versions would close the connection; they are recognised by their handshake
-//! and never asked.
 
 use core::cell::{Cell, RefCell};
 use core::pin::Pin;
@@ -71,7 +68,7 @@ pub(crate) struct Suspicion {
 impl Suspicion {
     pub(super) fn send(self, peers: &Peers, peer: &Peer) {
         if self != Self::default() {
-            peers.announce(peer, &TextMessage::Suspicion(self));
+            peers.say(peer, &TextMessage::Suspicion(self));
         }
     }
 }
@@ -82,8 +79,6 @@ pub(crate) type Answerer = Box<dyn Fn(Peers, Value) -> Pin<Box<dyn Future<Output
 /// The questions to one peer.
 #[derive(Default)]
 pub(super) struct Questions {
-    /// Whether the peer answers questions, by its handshake.
-    pub(super) are_answered: Cell<bool>,
     /// How many of the peer's questions this member is working on.
     answering: Cell<usize>,
     last: Cell<u64>,
@@ -102,8 +97,6 @@ impl Questions {
 pub(crate) enum NotAsked {
     /// There is no connection to it.
     Away,
-    /// It is of an earlier version, which answers no questions.
-    Older,
     /// Too many questions wait for their answers.
     Busy,
 }
@@ -129,9 +122,6 @@ impl Peers {
         let peer = self.peer(to).filter(|peer| peer.is_up());
         let peer = peer.ok_or(NotAsked::Away)?;
         let questions = &peer.questions;
-        if !questions.are_answered.get() {
-            return Err(NotAsked::Older);
-        }
         let mut open = questions.open.borrow_mut();
         open.retain(|_, answer| !answer.is_closed());
         if OPEN_QUESTIONS <= open.len() {
@@ -190,15 +180,8 @@ impl Peers {
         }
     }
 
-    /// Sends a text that needs no answer, unless the peer's version would close the connection.
-    pub(super) fn announce(&self, peer: &Peer, words: &TextMessage) {
-        if peer.questions.are_answered.get() {
-            self.say(peer, words);
-        }
-    }
-
     /// Sends a text. Returns false if there is no room for it.
-    fn say(&self, peer: &Peer, words: &TextMessage) -> bool {
+    pub(super) fn say(&self, peer: &Peer, words: &TextMessage) -> bool {
         let Ok(text) = serde_json::to_vec(words) else {
             return false;
         };

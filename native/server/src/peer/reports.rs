@@ -27,7 +27,7 @@ impl Peers {
         if let Some((leader, candidacy)) = node.with_view(|view| view.candidacy(is_stopping))
             && let Some(peer) = self.peer(leader)
         {
-            self.announce(&peer, &TextMessage::Candidacy(candidacy));
+            self.say(&peer, &TextMessage::Candidacy(candidacy));
         }
     }
 

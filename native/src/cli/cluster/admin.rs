@@ -80,7 +80,7 @@ enum Command {
 pub(crate) struct Status {
     #[command(flatten)]
     servers: Servers,
-    /// Print one JSON object with each member's raw status.
+    /// Print one JSON object with each member's /api/v1/status.
     #[arg(long)]
     json: bool,
 }
@@ -182,20 +182,19 @@ fn table(answers: &Answers) -> Table {
                 continue;
             }
         };
-        let summary = &status.summary;
         let own = status
             .members
             .iter()
-            .find(|member| Some(member.id) == summary.id);
-        let role = match (summary.state, own.map(|member| member.standing)) {
-            (State::Running, _) if survey::is_in(status, "yielded") => "yielded",
-            (State::Running, _) if survey::is_in(status, "old-copy") => "old-copy",
-            (State::Running, _) if survey::is_in(status, "joining") => "learner",
+            .find(|member| Some(member.id) == status.id);
+        let role = match (status.state, own.map(|member| member.role)) {
+            (State::Running, _) if status.is_in("yielded") => "yielded",
+            (State::Running, _) if status.is_in("old-copy") => "old-copy",
+            (State::Running, _) if status.is_in("joining") => "learner",
             (State::Running, Some(learner @ MemberRole::Learner)) => learner.as_str(),
-            (State::Running, _) => summary.role.as_str(),
+            (State::Running, _) => status.role.as_str(),
             (state, _) => state.as_str(),
         };
-        let Some(id) = summary.id else {
+        let Some(id) = status.id else {
             table.add_row(["", server, role]);
             continue;
         };
@@ -204,15 +203,15 @@ fn table(answers: &Answers) -> Table {
             server.clone(),
             role.to_owned(),
             status.term.to_string(),
-            status.commit.to_string(),
-            summary.applied.to_string(),
-            summary.znodes.to_string(),
-            summary.sessions.to_string(),
-            summary
+            status.committed.to_string(),
+            status.applied.to_string(),
+            status.znodes.to_string(),
+            status.sessions.to_string(),
+            status
                 .feature_level
                 .map(|level| level.to_string())
                 .unwrap_or_default(),
-            summary.connections.to_string(),
+            status.connections.to_string(),
         ]);
     }
     table
@@ -232,7 +231,7 @@ pub(super) fn pending_changes(answers: &Answers) -> Vec<String> {
     };
     leader
         .iter()
-        .flat_map(|it| &it.status.summary.pending)
+        .flat_map(|it| &it.status.pending)
         .map(describe)
         .collect()
 }
@@ -242,19 +241,19 @@ pub(crate) fn verdict(answers: &Answers) -> Option<String> {
     if let Some(message) = survey::several_clusters(answers) {
         return Some(message);
     }
-    let waiting = statuses(answers).find(|(_, status)| status.summary.state == State::Forming);
+    let waiting = statuses(answers).find(|(_, status)| status.state == State::Forming);
     if let Some((_, status)) = waiting
-        && let Some(message) = &status.waits_for
+        && let Some(message) = status.obstacle()
     {
         return Some(format!("the cluster has not been formed: {message}"));
     }
     // Old copies cannot be replaced without a leader, so its absence comes first.
-    let has_leader = statuses(answers).any(|(_, status)| status.summary.leader.is_some());
+    let has_leader = statuses(answers).any(|(_, status)| status.leader.is_some());
     let mut members = statuses(answers).filter(|(_, status)| {
-        status.summary.cluster.is_some() && (has_leader || !survey::is_in(status, "old-copy"))
+        status.cluster.is_some() && (has_leader || !status.is_in("old-copy"))
     });
-    if let Some(message) = members.find_map(|(_, status)| status.waits_for.clone()) {
-        return Some(message);
+    if let Some(message) = members.find_map(|(_, status)| status.obstacle()) {
+        return Some(message.to_owned());
     }
     let refusals = refusals(answers);
     // A server that refuses may be the leader, and its reason may be why the others know none.
@@ -283,7 +282,7 @@ fn why_no_leader(answers: &Answers) -> String {
             .to_owned(),
     ];
     // After a forced removal, most members may be running and still be unable to elect one.
-    if statuses(answers).any(|(_, status)| status.summary.change_pending) {
+    if statuses(answers).any(|(_, status)| status.change_pending) {
         messages.push(
             "A membership change is pending, which may need a majority of both the old and the \
              new voters"
@@ -295,8 +294,7 @@ fn why_no_leader(answers: &Answers) -> String {
         messages.push(format!("Unreachable: {}", down.join(", ")));
     }
     messages.extend(
-        statuses(answers)
-            .find_map(|(server, it)| Some(format!("{server}: {}", it.waits_for.as_ref()?))),
+        statuses(answers).find_map(|(server, it)| Some(format!("{server}: {}", it.obstacle()?))),
     );
     messages.join(". ")
 }
@@ -387,8 +385,8 @@ mod tests {
 
     #[test]
     fn the_table_shows_learners_and_the_feature_level() {
-        let members = json!([{ "id": 1, "standing": "voter" }, { "id": 2, "standing": "learner" }]);
-        let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 3, "connections": 7 });
+        let members = json!([{ "id": 1, "role": "voter" }, { "id": 2, "role": "learner" }]);
+        let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 5, "connections": 7 });
         let table = table(&survey::answers_of(&[
             of(1),
             of(2),
@@ -400,8 +398,8 @@ mod tests {
             .lines()
             .map(|row| Vec::from_iter(row.split_whitespace()).join(" "));
         let expected = [
-            "1 h:1 follower 0 0 0 0 0 3 7",
-            "2 h:2 learner 0 0 0 0 0 3 7",
+            "1 h:1 follower 0 0 0 0 0 5 7",
+            "2 h:2 learner 0 0 0 0 0 5 7",
             "? h:3 no access",
             "? h:4 down",
         ];

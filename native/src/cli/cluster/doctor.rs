@@ -12,15 +12,15 @@ use std::process::ExitCode;
 
 use indicatif::HumanBytes;
 use otterkeeper_api::cluster::{Cluster, Trouble, readable};
-use otterkeeper_api::legacy::{Member, Status};
+use otterkeeper_api::members::Member;
 use otterkeeper_api::names::{Role, State};
+use otterkeeper_api::status::Status;
 use otterkeeper_api::status::Warning;
 use serde_json::json;
 
 use super::admin::pending_changes;
 use super::admin::survey::{
-    Answers, NoStatus, is_in, reachable, refusals, several_clusters, stale_addresses, statuses,
-    survey,
+    Answers, NoStatus, reachable, refusals, several_clusters, stale_addresses, statuses, survey,
 };
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
@@ -100,17 +100,17 @@ fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(verdict(answers).map(|text| (Level::Problem, text)));
     let running: Vec<(&String, &Status)> = statuses(answers)
-        .filter(|(_, status)| status.summary.state != State::Forming)
+        .filter(|(_, status)| status.state != State::Forming)
         .collect();
     let leader = running
         .iter()
-        .find(|(_, status)| status.summary.role == Role::Leader);
+        .find(|(_, status)| status.role == Role::Leader);
     if let Some((server, status)) = leader {
         findings.push((
             Level::Good,
             format!(
                 "member {} at {server} is the leader",
-                status.summary.id.unwrap_or_default()
+                status.id.unwrap_or_default()
             ),
         ));
         findings.extend(running.iter().filter_map(|other| cut_off(*other)));
@@ -132,7 +132,7 @@ fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings.extend(links::far_leader(cluster));
     findings.extend(elections::recent(cluster));
     for (server, status) in &running {
-        if status.summary.state == State::Removed {
+        if status.state == State::Removed {
             let text = format!(
                 "{server} was removed from the cluster and serves no clients: stop it and remove its address from the clients' connection strings"
             );
@@ -184,7 +184,7 @@ fn relayed(server: &str, why: &NoStatus) -> Finding {
 
 /// The state of a server that waits for something, unless another finding covers it.
 fn state((server, status): (&String, &Status)) -> Option<Finding> {
-    let lifecycle = status.summary.lifecycle.as_ref()?;
+    let lifecycle = status.lifecycle.as_ref()?;
     let level = match &*lifecycle.state {
         "removed" => return None,
         "mirroring" => Level::Good,
@@ -202,7 +202,7 @@ fn state((server, status): (&String, &Status)) -> Option<Finding> {
 
 /// Whether a member of a cluster that has a leader does not follow it.
 fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
-    (status.summary.state == State::Running && status.summary.leader.is_none() && !is_in(status, "old-copy")).then(|| {
+    (status.state == State::Running && status.leader.is_none() && !status.is_in("old-copy")).then(|| {
         let text = format!(
             "{server} is running but has no contact with the leader: check its network, its version and its log"
         );
@@ -226,13 +226,13 @@ fn trouble((member, trouble): (u64, &Trouble)) -> Finding {
 
 /// Whether a server's disk is nearly full.
 fn disk((server, status): (&String, &Status)) -> Option<Finding> {
-    if status.summary.only_deletes {
+    if status.only_deletes {
         let text = format!(
             "clients of {server} can only read and delete because the disks of too many members are nearly full: free up disk space"
         );
         return Some((Level::Problem, text));
     }
-    status.summary.disk_nearly_full.then(|| {
+    status.disk_nearly_full.then(|| {
         let text = format!("the disk of {server} is nearly full: free up disk space");
         (Level::Warning, text)
     })
@@ -240,19 +240,17 @@ fn disk((server, status): (&String, &Status)) -> Option<Finding> {
 
 /// Whether a member that knows a leader still serves no clients.
 fn outage((server, status): (&String, &Status)) -> Option<Finding> {
-    let why = status.summary.outage.as_ref()?;
-    let is_news = status.summary.state == State::Running && status.summary.leader.is_some();
+    let why = status.outage.as_ref()?;
+    let is_news = status.state == State::Running && status.leader.is_some();
     is_news.then(|| (Level::Warning, format!("{server} serves no clients: {why}")))
 }
 
 /// Whether all members support a higher feature level than the cluster has.
 fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Finding> {
-    let level = leader.summary.feature_level?;
+    let level = leader.feature_level?;
     let newest = |member: &Member| {
-        let (_, status) = running
-            .iter()
-            .find(|(_, it)| it.summary.id == Some(member.id))?;
-        status.summary.newest_feature_level
+        let (_, status) = running.iter().find(|(_, it)| it.id == Some(member.id))?;
+        status.newest_feature_level
     };
     let newest = leader.members.iter().map(newest).min()??;
     (level < newest).then(|| {
@@ -265,7 +263,7 @@ fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Find
 
 /// Whether all servers have one version.
 fn versions(running: &[(&String, &Status)]) -> Option<Finding> {
-    let versions = running.iter().map(|(_, status)| &*status.summary.version);
+    let versions = running.iter().map(|(_, status)| &*status.version);
     let versions: BTreeSet<&str> = versions.filter(|version| !version.is_empty()).collect();
     (1 < versions.len()).then(|| {
         let versions: Vec<&str> = versions.into_iter().collect();
@@ -281,7 +279,7 @@ fn versions(running: &[(&String, &Status)]) -> Option<Finding> {
 fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
     let mirrors = running
         .iter()
-        .filter_map(|(server, status)| Some((server.as_str(), status.summary.mirror.as_ref()?)));
+        .filter_map(|(server, status)| Some((server.as_str(), status.mirror.as_ref()?)));
     mirrors.clone().next()?;
     let feeders = mirrors.filter(|(_, mirror)| mirror.feeding);
     let feeders = Vec::from_iter(feeders.map(|(server, _)| server)).join(", ");
@@ -303,8 +301,7 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
 fn missing_logins(running: &[(&String, &Status)]) -> Option<Finding> {
     let servers = |requires_login| {
         let all = running.iter();
-        let chosen =
-            all.filter(|(_, status)| status.summary.requires_login == Some(requires_login));
+        let chosen = all.filter(|(_, status)| status.requires_login == Some(requires_login));
         Vec::from_iter(chosen.map(|(server, _)| server.as_str())).join(", ")
     };
     let (open, closed) = (servers(false), servers(true));
@@ -319,8 +316,7 @@ fn missing_logins(running: &[(&String, &Status)]) -> Option<Finding> {
 
 /// Who may write `/zookeeper/config`, and so change the members or administer the cluster.
 fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
-    // Ask every member, because the leader may run a release that does not report them.
-    let mut lists = running.iter().map(|(_, it)| &it.summary.config_writers);
+    let mut lists = running.iter().map(|(_, it)| &it.config_writers);
     let writers = lists.find(|list| !list.is_empty())?.join(", ");
     let text = format!(
         "/zookeeper/config, which names administrators, can be changed by {writers}: unless you \
@@ -338,7 +334,7 @@ fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
         }
         _ => Level::Warning,
     };
-    let warnings = status.summary.warnings.iter();
+    let warnings = status.warnings.iter();
     warnings
         .map(|warning| {
             (
@@ -351,11 +347,7 @@ fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
 
 /// Where the memory of a nearly full tree goes.
 fn largest_subtrees(status: &Status) -> Option<Finding> {
-    let memory = status
-        .summary
-        .memory
-        .as_ref()
-        .filter(|it| it.is_nearly_full())?;
+    let memory = status.memory.as_ref().filter(|it| it.is_nearly_full())?;
     let all = Vec::from_iter(memory.largest_subtrees.iter().map(|it| {
         format!(
             "{} ({} in {} znodes)",
@@ -374,7 +366,7 @@ fn largest_subtrees(status: &Status) -> Option<Finding> {
 
 /// Subtrees that hold more than their quota.
 fn quotas(leader: &Status) -> Option<Finding> {
-    let over = &leader.summary.quotas_exceeded;
+    let over = &leader.quotas_exceeded;
     (!over.is_empty()).then(|| {
         let text = format!(
             "quota exceeded in {}: check `otterkeeper quota get`, then delete data or raise the quota",
@@ -392,15 +384,16 @@ mod tests {
     use crate::cli::cluster::admin::survey::answers_of;
 
     fn member(id: u64, role: &str) -> Value {
+        let members = [1, 2, 3].map(|id| json!({ "id": id, "role": "voter" }));
         json!({
             "id": id, "role": role, "leader": 1, "cluster": "a", "state": "running", "version": "1",
-            "voters": [1, 2, 3], "commit": "5000", "applied": "5000", "quotas_exceeded": [],
+            "members": members, "committed": "5000", "applied": "5000", "quotas_exceeded": [],
         })
     }
 
     /// What the first of these members reports, if all that run are connected.
     fn cluster_of(statuses: &[Value]) -> Cluster {
-        let links = json!([{ "to": 1 }, { "to": 2 }, { "to": 3 }]);
+        let links = [1, 2, 3].map(|to| json!({ "to": to, "up": true }));
         let members = (1..).zip(statuses).map(|(id, status)| {
             let report = status.is_object().then(
                 || json!({ "role": status["role"], "leader": status["leader"], "links": links }),
@@ -504,13 +497,14 @@ mod tests {
             member(3, "follower"),
         ];
         let (leads, spare) = ((Level::Good, "is the leader"), (Level::Good, "1 more"));
-        // An older member does not report it.
-        all[0]["requires_login"] = json!(true);
+        for member in &mut all {
+            member["requires_login"] = json!(true);
+        }
         check(&all, &[leads, spare]);
         all[2]["requires_login"] = json!(false);
         let open = (
             Level::Warning,
-            "at h:1, but get the same data without a login at h:3",
+            "at h:1, h:2, but get the same data without a login at h:3",
         );
         check(&all, &[leads, spare, open]);
     }
@@ -522,18 +516,17 @@ mod tests {
             member(2, "follower"),
             member(3, "follower"),
         ];
-        all[0]["members"] = json!([{ "id": 1 }, { "id": 2 }, { "id": 3 }]);
-        all[0]["feature_level"] = 1.into();
+        all[0]["feature_level"] = 5.into();
         let usual = [(Level::Good, "is the leader"), (Level::Good, "1 more")];
         for upgraded in 0..3 {
             check(&all, &usual);
-            all[upgraded]["newest_feature_level"] = 3.into();
+            all[upgraded]["newest_feature_level"] = 6.into();
         }
         check(
             &all,
             &[usual[0], usual[1], (Level::Warning, "cluster raise-level")],
         );
-        all[0]["feature_level"] = 3.into();
+        all[0]["feature_level"] = 6.into();
         check(&all, &usual);
     }
 }

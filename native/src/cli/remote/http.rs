@@ -37,15 +37,40 @@ pub(crate) async fn exchange_within(
     limit: Duration,
     access: &Access,
     server: &str,
+    line: (&str, &str),
+    users: &[String],
+) -> Result<(u16, String), String> {
+    request(limit, access, server, line, users, "").await
+}
+
+/// As `exchange`, with another time limit and a JSON body, which may be empty.
+pub(crate) async fn send_json(
+    limit: Duration,
+    access: &Access,
+    server: &str,
+    line: (&str, &str),
+    body: &str,
+) -> Result<(u16, String), String> {
+    request(limit, access, server, line, &[], body).await
+}
+
+async fn request(
+    limit: Duration,
+    access: &Access,
+    server: &str,
     (method, path): (&str, &str),
     users: &[String],
+    body: &str,
 ) -> Result<(u16, String), String> {
     let mut request = Request::builder()
         .method(method)
         .uri(path)
         .header(header::ACCEPT, "application/json")
-        .header(header::CONTENT_LENGTH, "0")
+        .header(header::CONTENT_LENGTH, body.len())
         .header(header::CONNECTION, "close");
+    if !body.is_empty() {
+        request = request.header(header::CONTENT_TYPE, "application/json");
+    }
     if let Some(cluster) = &access.cluster {
         request = request.header(otterkeeper_api::CLUSTER_HEADER, cluster);
     }
@@ -55,7 +80,7 @@ pub(crate) async fn exchange_within(
         .map_err(|error| error.to_string())?;
     let tls = access.tls();
     let connect = dial(server, tls.as_ref());
-    let reply = fetch(connect, server, request, Body::empty(), limit).await;
+    let reply = fetch(connect, server, request, Body::from(body.to_owned()), limit).await;
     let (code, body) = reply.map_err(|error| error.to_string())?;
     Ok((code.as_u16(), String::from_utf8_lossy(&body).into_owned()))
 }
@@ -120,17 +145,12 @@ pub(crate) async fn next_part(body: &mut Incoming) -> Option<hyper::Result<Bytes
     Some(frame.map(|frame| frame.into_data().unwrap_or_default()))
 }
 
-/// What an answer without JSON means. Only a route that is missing points to an older version.
+/// What an answer without JSON means.
 fn plain_refusal(code: StatusCode, body: &[u8]) -> String {
     let text = String::from_utf8_lossy(body);
-    match (code, text.lines().next()) {
-        (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED, _) => {
-            format!(
-                "it responded with {code}; it may be running an older version, so use the matching otterkeeper binary"
-            )
-        }
+    match text.lines().next() {
         // A proxy may answer with a page.
-        (_, Some(line)) if !line.is_empty() && !line.starts_with('<') => {
+        Some(line) if !line.is_empty() && !line.starts_with('<') => {
             format!("it responded: {line}")
         }
         _ => format!("it responded with {code}"),

@@ -204,7 +204,7 @@ fn come_back(ours: &mut Cluster, at: usize) {
     ours.wipe(at, true);
     ours.run(at);
     let status = || {
-        http(&ours.member(at).http, "GET", "/api/status")
+        http(&ours.member(at).http, "GET", "/api/v1/status")
             .unwrap_or_default()
             .1
     };

@@ -66,7 +66,7 @@ impl Operation {
                 let address = address.replace(['"', '\\'], "");
                 let scheme = if address.contains("://") { "" } else { "ws://" };
                 let new = NewMember {
-                    url: Some(format!("{scheme}{address}")),
+                    url: format!("{scheme}{address}"),
                     learner: *learner,
                     force: false,
                 };

@@ -198,50 +198,52 @@ impl Member {
 
 impl Report {
     fn new(id: NodeId, votes: bool, report: api::Report) -> Self {
-        let count = Option::<u64>::unwrap_or_default;
         // The page draws no timers of real members. Those that may not vote have none.
         let due = if votes { Time(0) } else { Time::NEVER };
-        let digest = u64::from_str_radix(&report.digest.unwrap_or_default(), 16);
-        let changes = report.changes.unwrap_or_default();
+        let digest = u64::from_str_radix(&report.digest, 16);
         Self {
             view: MemberView {
                 id,
-                role: role(report.role.unwrap_or_default()),
-                halted: report.halted == Some(true),
-                term: Term(count(report.term)),
+                role: role(report.role),
+                halted: report.halted,
+                term: Term(report.term),
                 voted_for: report.voted_for.map(NodeId),
                 leader: report.leader.map(NodeId),
-                commit: index(report.committed),
-                applied: index(report.applied),
-                durable: index(report.durable),
-                first: index(report.first),
+                commit: Index(report.committed.0),
+                applied: Index(report.applied.0),
+                durable: Index(report.durable.0),
+                first: Index(report.first.0),
                 last: LogId {
-                    index: index(report.last),
-                    term: Term(count(report.last_term)),
+                    index: Index(report.last.0),
+                    term: Term(report.last_term),
                 },
-                log_bytes: count(report.log_bytes),
+                log_bytes: report.log_bytes,
                 snapshot: report.snapshot.map(|last| Index(last.0)),
                 election_timer: (Time(0), due),
                 heard: None,
             },
             service: ServiceView {
-                connections: count(report.connections),
-                pending_commands: count(report.pending),
-                sessions: count(report.sessions),
-                znodes: count(report.znodes),
-                watches: count(report.watches),
+                connections: report.connections,
+                pending_commands: report.pending,
+                sessions: report.sessions,
+                znodes: report.znodes,
+                watches: report.watches,
                 digest: digest.unwrap_or_default(),
             },
-            version: report.version.unwrap_or_default(),
-            waits: report.lifecycle.and_then(Waits::new),
-            data_bytes: count(report.data_bytes),
+            version: report.version,
+            waits: Waits::new(report.lifecycle),
+            data_bytes: report.data_bytes,
             memory_bytes: report.memory_bytes,
-            disk_nearly_full: report.disk_nearly_full == Some(true),
-            only_deletes: report.only_deletes == Some(true),
-            totals: [report.reads, report.writes, report.syncs].map(count),
+            disk_nearly_full: report.disk_nearly_full,
+            only_deletes: report.only_deletes,
+            totals: [report.reads, report.writes, report.syncs],
             rates: None,
             links: report.links.iter().map(Link::new).collect(),
-            changes: changes.iter().map(|one| Change::new(id, one)).collect(),
+            changes: report
+                .changes
+                .iter()
+                .map(|one| Change::new(id, one))
+                .collect(),
         }
     }
 }
@@ -267,9 +269,9 @@ impl Link {
         });
         Self {
             to,
-            up: link.up == Some(true),
+            up: link.up,
             round_trip_us: link.round_trip_us,
-            bytes: [link.sent_bytes, link.received_bytes].map(Option::unwrap_or_default),
+            bytes: [link.sent_bytes, link.received_bytes],
             rates: None,
             peer,
         }

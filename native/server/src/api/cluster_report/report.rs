@@ -5,7 +5,7 @@ use std::time::Instant;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
-use otterkeeper_api::status::{Lifecycle, Summary};
+use otterkeeper_api::status::{Lifecycle, Status};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::internal::Unfit;
 use otterkeeper_node::members::MemberRole;
@@ -30,7 +30,7 @@ pub(super) struct Answer {
 }
 
 /// Supplies this member's status, which the HTTP API defines.
-pub(super) type Summarize = fn(&Peers, &NodeHandle) -> Summary;
+pub(super) type Summarize = fn(&Peers, &NodeHandle) -> Status;
 
 pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
     let node = peers.lifecycle().node();
@@ -42,48 +42,47 @@ pub(super) fn of_member(peers: &Peers, summarize: Summarize) -> Answer {
     Answer { state, report }
 }
 
-fn of_node(peers: &Peers, node: &NodeHandle, status: Summary) -> Report {
+fn of_node(peers: &Peers, node: &NodeHandle, status: Status) -> Report {
     let (totals, usage) = (Totals::read(node), Usage::read());
-    let (connections, changes) = (node.connections(), changes(&node.role_changes()));
-    let lifecycle = Some(lifecycle(peers));
+    let (lifecycle, changes) = (lifecycle(peers), changes(&node.role_changes()));
     node.with_view(|view| Report {
         lifecycle,
-        version: Some(env!("CARGO_PKG_VERSION").to_owned()),
-        role: Some(role_name(view.role())),
-        halted: Some(view.is_halted()),
-        term: Some(view.term().0),
+        version: status.version.clone(),
+        role: status.role,
+        halted: view.is_halted(),
+        term: status.term,
         voted_for: view.voted_for().map(NodeId::server_id),
-        leader: view.leader().map(NodeId::server_id),
-        committed: Some(Decimal(view.commit().0)),
-        applied: Some(Decimal(view.applied().0)),
-        durable: Some(Decimal(view.durable().0)),
-        first: Some(Decimal(view.first_index().0)),
-        last: Some(Decimal(view.last().index.0)),
-        last_term: Some(view.last().term.0),
-        log_bytes: Some(view.log_bytes()),
+        leader: status.leader,
+        committed: status.committed,
+        applied: status.applied,
+        durable: status.durable,
+        first: Decimal(view.first_index().0),
+        last: Decimal(view.last().index.0),
+        last_term: view.last().term.0,
+        log_bytes: view.log_bytes(),
         snapshot: view
             .snapshot()
             .map(|snapshot| Decimal(snapshot.last.index.0)),
-        digest: Some(format!("{:016x}", view.tree_digest().1)),
-        znodes: Some(view.machine().tree().count()),
-        data_bytes: Some(view.machine().tree().data_bytes()),
-        sessions: Some(view.machine().session_count()),
-        connections: Some(connections as u64),
-        watches: Some(view.watches().len() as u64),
-        pending: Some(view.pending_commands() as u64),
+        digest: status.digest.clone().unwrap_or_default(),
+        znodes: status.znodes,
+        data_bytes: status.data_bytes,
+        sessions: status.sessions,
+        connections: status.connections as u64,
+        watches: status.watches as u64,
+        pending: view.pending_commands() as u64,
         memory_bytes: usage.memory_bytes,
-        cpu_ms: Some(usage.cpu_ms),
-        reads: Some(totals.reads),
-        writes: Some(totals.writes.all),
-        syncs: Some(totals.syncs.all),
-        disk_nearly_full: Some(view.verdicts().is_disk_nearly_full),
-        only_deletes: Some(view.verdicts().only_deletes),
-        unfit: Some(view.unfitness().into_iter().map(unfit_name).collect()),
-        status: Some(Box::new(status)),
+        cpu_ms: usage.cpu_ms,
+        reads: totals.reads,
+        writes: totals.writes.all,
+        syncs: totals.syncs.all,
+        disk_nearly_full: status.disk_nearly_full,
+        only_deletes: status.only_deletes,
+        unfit: view.unfitness().into_iter().map(unfit_name).collect(),
+        status: Box::new(status),
         links: links(&view, peers),
-        changes: Some(changes),
-        uptime_ms: Some(node.uptime().as_millis() as u64),
-        load: Some(node.activity().total(Instant::now())),
+        changes,
+        uptime_ms: node.uptime().as_millis() as u64,
+        load: node.activity().total(Instant::now()),
         troubles: node.troubles().recent(Instant::now()),
     })
 }
@@ -108,12 +107,12 @@ fn links(view: &View<'_>, peers: &Peers) -> Vec<Link> {
 fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Link {
     Link {
         to: link.to.server_id(),
-        up: Some(link.is_up),
+        up: link.is_up,
         round_trip_us: link.round_trip.map(|time| time.as_micros() as u64),
         min_round_trip_us: link.min_round_trip.map(|time| time.as_micros() as u64),
         silent_ms: None,
-        sent_bytes: Some(link.sent_bytes),
-        received_bytes: Some(link.received_bytes),
+        sent_bytes: link.sent_bytes,
+        received_bytes: link.received_bytes,
         matched: stream.map(|peer| Decimal(peer.matched.0)),
         next: stream.map(|peer| Decimal(peer.next.0)),
         stream: stream.map(|peer| stream_name(peer.state)),

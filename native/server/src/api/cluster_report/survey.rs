@@ -15,13 +15,12 @@ use otterkeeper_node::members::Member;
 use otterkeeper_node::node::View;
 use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc, oneshot};
-use tokio::task::spawn_local;
 use tokio::time::{sleep_until, timeout_at};
 
 use super::report::{self, Answer, Summarize, standing_name, state_without_node};
-use super::{Question, ms_since_1970, older};
+use super::{Question, ms_since_1970};
 use crate::driver::NodeHandle;
-use crate::peer::{NotAsked, Peers};
+use crate::peer::Peers;
 
 /// Time between two looks at the cluster.
 const LOOK_EVERY: Duration = Cluster::REUSED_FOR;
@@ -30,8 +29,6 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// A member whose last answer is older counts as unreachable.
 const FRESH: Duration = Duration::from_secs(3);
-/// Time between two questions to a member of an earlier version, each of which needs a connection.
-const OLDER_EVERY: Duration = Duration::from_secs(2);
 
 /// A client that follows the cluster.
 pub(crate) struct Viewer {
@@ -147,7 +144,7 @@ impl Survey {
         self.asked.retain(|id, _| is_other(*id));
         for member in members.iter().filter(|member| member.id != own) {
             let asked = self.asked.entry(member.id).or_default();
-            asked.ask(&self.peers, member);
+            asked.ask(&self.peers, member.id);
         }
         join_all(self.asked.values_mut().map(Asked::hear)).await;
         self.ask_through_others().await;
@@ -193,7 +190,7 @@ impl Survey {
 
     /// A connected member that reports a link to this one.
     fn relay_to(&self, member: NodeId) -> Option<NodeId> {
-        let reaches = |link: &Link| link.to == member.server_id() && link.up == Some(true);
+        let reaches = |link: &Link| link.to == member.server_id() && link.up;
         self.asked.iter().find_map(|(id, asked)| {
             let links = &asked.fresh()?.1.report.as_ref()?.links;
             (self.peers.is_connected(*id) && links.iter().any(reaches)).then_some(*id)
@@ -240,28 +237,12 @@ impl Viewer {
 
 impl Asked {
     /// Asks the member, unless a recent question waits for its answer.
-    fn ask(&mut self, peers: &Peers, member: &Member) {
+    fn ask(&mut self, peers: &Peers, member: NodeId) {
         let is_recent = |since: Instant| since.elapsed() < FRESH;
         if self.open.is_some() && self.since.is_some_and(is_recent) {
             return;
         }
-        self.open = match peers.ask(member.id, json!(Question::Report)) {
-            Ok(answer) => Some(answer),
-            Err(NotAsked::Older) => {
-                let is_recent = |(heard, _): &(Instant, Answer)| heard.elapsed() < OLDER_EVERY;
-                if self.answer.as_ref().is_some_and(is_recent) {
-                    return;
-                }
-                let (sender, answer) = oneshot::channel();
-                let (endpoint, address) = (peers.endpoint(), peers.address_of(member));
-                spawn_local(async move {
-                    // The survey may have ended.
-                    let _ = sender.send(older::ask(endpoint, address).await);
-                });
-                Some(answer)
-            }
-            Err(NotAsked::Away | NotAsked::Busy) => None,
-        };
+        self.open = peers.ask(member, json!(Question::Report)).ok();
         self.since = Some(Instant::now());
     }
 

@@ -55,5 +55,5 @@ async fn misses_a_voter(peers: &Peers, node: &NodeHandle) -> bool {
             .into_iter()
             .filter_map(|(_, it)| serde_json::from_value::<Answer>(it).ok()?.report)
             .flat_map(|report| report.links)
-            .any(|link| link.up == Some(true) && missed.contains(&NodeId::of_server(link.to)))
+            .any(|link| link.up && missed.contains(&NodeId::of_server(link.to)))
 }

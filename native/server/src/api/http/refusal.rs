@@ -43,7 +43,7 @@ impl Refusal {
         self
     }
 
-    /// Not 429, because released clients expect this error with the status of a throttled write.
+    /// Not 429, so that this error has the same status as a throttled write.
     pub(super) fn throttled(why: String) -> Self {
         Self::new(
             StatusCode::SERVICE_UNAVAILABLE,

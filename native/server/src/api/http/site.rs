@@ -10,8 +10,7 @@ use core::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderMap, header};
 use otterkeeper_node::lifecycle::Phase;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
@@ -125,20 +124,6 @@ pub(super) async fn while_caller_waits<T: Send + 'static>(
         }
     })
     .await
-}
-
-/// The answer of a route that is older than `/api/v1`: plain text, with one code for all that the cluster refuses.
-pub(super) fn in_text(outcome: Result<(), Refusal>) -> Response {
-    match outcome {
-        Ok(()) => "done\n".into_response(),
-        Err(refusal) => {
-            let code = match refusal.code {
-                StatusCode::NOT_FOUND | StatusCode::BAD_REQUEST => StatusCode::CONFLICT,
-                code => code,
-            };
-            (code, format!("{}\n", refusal.message)).into_response()
-        }
-    }
 }
 
 /// Why a process that ends answers nothing.

@@ -3,8 +3,8 @@
 use core::time::Duration;
 use std::process::ExitCode;
 
-use otterkeeper_api::legacy::Status;
 use otterkeeper_api::members::Members;
+use otterkeeper_api::status::Status;
 use otterkeeper_node::internal::is_outcome_unknown;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use tokio::time::{Instant, sleep};
@@ -16,7 +16,7 @@ use super::survey::{
 };
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
-use crate::cli::remote::http::exchange_within;
+use crate::cli::remote::http::send_json;
 use crate::cli::remote::protection::Access;
 
 /// Time limit for a request that copies no data.
@@ -32,7 +32,7 @@ pub(super) struct Leader<'a> {
     server: String,
     pub(super) id: Option<u64>,
     cluster: Option<String>,
-    pub(super) newest_level: Option<u32>,
+    pub(super) newest_level: u32,
     /// All servers that were found with it.
     known: Vec<String>,
     /// What its cluster waits for before it serves.
@@ -78,17 +78,17 @@ impl<'a> Leader<'a> {
         let leader = server.map(|server| Self {
             access,
             server,
-            id: status.summary.id,
-            cluster: status.summary.cluster.clone(),
-            newest_level: status.summary.newest_feature_level,
+            id: status.id,
+            cluster: status.cluster.clone(),
+            newest_level: status.newest_feature_level.unwrap_or_default(),
             known: reachable(answers).map(|(at, _)| at.clone()).collect(),
-            waits_for: status.waits_for.clone(),
+            waits_for: status.obstacle().map(str::to_owned),
         });
         Some(leader.map_err(|why| {
             let why = format!(
                 "member {} is the leader, but it is out of reach ({why}): run this command on a \
                  member's machine, or in its pod with `kubectl exec`",
-                status.summary.id.unwrap_or_default()
+                status.id.unwrap_or_default()
             );
             Failed(UNREACHABLE, why)
         }))
@@ -114,18 +114,20 @@ impl<'a> Leader<'a> {
 
     /// Sends a request, and returns the body of a reply that means success.
     pub(super) async fn ask(&self, method: &str, path: &str) -> Result<String, Failed> {
-        self.ask_within(LIMIT, method, path).await
+        self.ask_within(LIMIT, method, path, "").await
     }
 
+    /// Like [`Self::ask`], with a time limit and a JSON body, which may be empty.
     pub(super) async fn ask_within(
         &self,
         limit: Duration,
         method: &str,
         path: &str,
+        body: &str,
     ) -> Result<String, Failed> {
         let mut access = self.access.clone();
         access.cluster.clone_from(&self.cluster);
-        match exchange_within(limit, &access, &self.server, (method, path), &[]).await {
+        match send_json(limit, &access, &self.server, (method, path), body).await {
             Ok((200 | 204, body)) => Ok(body),
             Ok((307, _)) => Err(Failed(1, "the leader has changed: try again".into())),
             Ok((_, why)) if is_outcome_unknown(&error_text(&why)) => Err(Failed(
@@ -151,10 +153,7 @@ impl<'a> Leader<'a> {
 
 /// An address that stays with the member which has answered at `found`.
 async fn own_address(found: &str, status: &Status, access: &Access) -> Result<String, String> {
-    let own = status
-        .members
-        .iter()
-        .find(|it| Some(it.id) == status.summary.id);
+    let own = status.members.iter().find(|it| Some(it.id) == status.id);
     let Some(own) = own.map(|it| &it.address).filter(|it| *it != found) else {
         return Ok(found.into());
     };
@@ -163,9 +162,8 @@ async fn own_address(found: &str, status: &Status, access: &Access) -> Result<St
             .await
             .and_then(Answer::read)
             .ok()?
-            .status
-            .summary;
-        Some(other.id == status.summary.id && other.cluster == status.summary.cluster)
+            .status;
+        Some(other.id == status.id && other.cluster == status.cluster)
     };
     for _ in 0..PROBES {
         match is_at(found).await {

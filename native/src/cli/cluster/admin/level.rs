@@ -4,23 +4,17 @@ use core::time::Duration;
 use std::process::ExitCode;
 
 use super::leader::at_leader;
-use super::operator::{Failed, Operator};
+use super::operator::Operator;
 
 /// More than the leader takes to ask all members and commit the entry.
 const LIMIT: Duration = Duration::from_secs(15);
 
 pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {
     at_leader(operator, async |leader| {
-        let Some(level) = leader.newest_level else {
-            let id = leader.id.unwrap_or_default();
-            return Err(Failed(
-                1,
-                format!("member {id} runs an older version: upgrade it first"),
-            ));
-        };
         leader
-            .ask_within(LIMIT, "POST", "/api/v1/feature-level")
+            .ask_within(LIMIT, "POST", "/api/v1/feature-level", "")
             .await?;
+        let level = leader.newest_level;
         Ok(format!("the cluster is at feature level {level}"))
     })
 }

@@ -3,9 +3,10 @@
 use core::time::Duration;
 use std::process::ExitCode;
 
-use otterkeeper_api::members::Applicant;
+use otterkeeper_api::members::{Applicant, NewMember};
 use otterkeeper_api::names::MemberRole;
 use otterkeeper_api::status::Warning;
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::leader::{Leader, at_leader};
@@ -13,7 +14,6 @@ use super::operator::{Failed, Operator};
 use super::outcome::Goal;
 use super::pending;
 use super::survey::statuses;
-use crate::cli::console::failure::MISUSED;
 use crate::cli::console::print::errln;
 
 /// An empty server greets the members twice a second, so those that run have been noticed after this time.
@@ -69,16 +69,6 @@ pub(super) struct ById {
 }
 
 pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
-    // These characters would end the value in a query. Valid URLs do not contain them.
-    if let Some(url) = args
-        .url
-        .as_ref()
-        .filter(|url| url.contains(['&', '#', ' ']))
-    {
-        return args
-            .operator
-            .failed(MISUSED, &format!("{url} is not of the form ws://HOST:PORT"));
-    }
     at_leader(&args.operator, async |leader| {
         let done = args.add(leader).await?;
         advise_on_cluster_id(leader).await;
@@ -89,18 +79,13 @@ pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
 /// A cluster that has outgrown a peer list needs its ID in the settings.
 async fn advise_on_cluster_id(leader: &Leader<'_>) {
     let answers = leader.survey().await;
-    if let Some(id) = statuses(&answers).find_map(|(_, it)| {
-        it.summary
-            .lifecycle
-            .as_ref()
-            .and(it.summary.cluster.as_ref())
-    }) {
+    if let Some(id) = statuses(&answers).find_map(|(_, status)| status.cluster.as_ref()) {
         errln!(
             "So that a lost disk never founds a second cluster, give every member this setting:"
         );
         errln!("cluster-id = \"{id}\"");
     }
-    let warnings = statuses(&answers).flat_map(|(_, it)| &it.summary.warnings);
+    let warnings = statuses(&answers).flat_map(|(_, it)| &it.warnings);
     for warning in warnings.filter(|it| it.kind == Warning::COULD_FOUND_RIVAL) {
         errln!("warning: {}", warning.message);
     }
@@ -108,7 +93,7 @@ async fn advise_on_cluster_id(leader: &Leader<'_>) {
 
 impl Add {
     async fn add(&self, leader: &Leader<'_>) -> Result<String, Failed> {
-        let members = leader.members().await.unwrap_or_default();
+        let members = leader.members().await?;
         let pending = members
             .pending
             .iter()
@@ -124,9 +109,10 @@ impl Add {
         let (Some(id), Some(url)) = (self.id, &self.url) else {
             return self.add_waiting(leader).await;
         };
-        let waiting = leader.members().await.map(|it| it.waiting);
-        // The leader may be of a version that lists no servers that wait.
-        let learner = waiting.is_ok_and(|all| all.iter().any(|it| it.id == id && it.learner));
+        let learner = members
+            .waiting
+            .iter()
+            .any(|server| server.id == id && server.learner);
         self.add_one(leader, id, url, learner).await
     }
 
@@ -138,13 +124,19 @@ impl Add {
         learner: bool,
     ) -> Result<String, Failed> {
         let (learner, force) = (self.learner || learner, self.force.force);
-        let path = format!("/api/members/{id}?url={url}&learner={learner}&force={force}");
+        let (path, url) = (format!("/api/v1/members/{id}"), url.to_owned());
+        let body = json!(NewMember {
+            url,
+            learner,
+            force
+        })
+        .to_string();
         let role = if learner {
             MemberRole::Learner
         } else {
             MemberRole::Voter
         };
-        pending::change(leader, id, Goal::Role(role), &path).await?;
+        pending::change(leader, id, Goal::Role(role), ("PUT", &path), &body).await?;
         Ok(format!("member {id} is a {role}"))
     }
 
@@ -245,13 +237,11 @@ pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> 
         match pending::resume(leader, *id).await {
             Some(outcome) => outcome?,
             None => {
-                pending::change(
-                    leader,
-                    *id,
+                let (goal, path) = (
                     Goal::Replacement(address),
-                    &format!("/api/v1/members/{id}/replace"),
-                )
-                .await?
+                    format!("/api/v1/members/{id}/replace"),
+                );
+                pending::change(leader, *id, goal, ("POST", &path), "").await?;
             }
         }
         Ok(format!("member {id} is replaced"))
@@ -278,13 +268,9 @@ pub(super) fn promote(
     }: One,
 ) -> anyhow::Result<ExitCode> {
     at_leader(&operator, async |leader| {
-        pending::change(
-            leader,
-            id,
-            Goal::Role(MemberRole::Voter),
-            &format!("/api/members/{id}?force={}", force.force),
-        )
-        .await?;
+        let path = format!("/api/v1/members/{id}/promote?force={}", force.force);
+        let goal = Goal::Role(MemberRole::Voter);
+        pending::change(leader, id, goal, ("POST", &path), "").await?;
         Ok(format!("member {id} is a voter"))
     })
 }
@@ -297,13 +283,8 @@ pub(super) fn remove(
     }: One,
 ) -> anyhow::Result<ExitCode> {
     at_leader(&operator, async |leader| {
-        pending::change(
-            leader,
-            id,
-            Goal::Removal,
-            &format!("/api/members/{id}?force={}", force.force),
-        )
-        .await?;
+        let path = format!("/api/v1/members/{id}?force={}", force.force);
+        pending::change(leader, id, Goal::Removal, ("DELETE", &path), "").await?;
         Ok(format!("member {id} is removed"))
     })
 }

@@ -1,8 +1,9 @@
 //! Reads the outcome of a membership change from a later leader's status. The leader that was asked
 //! may not know it, or may never reply, for example if it was removed while it was cut off.
 
-use otterkeeper_api::legacy::{Member, Status};
+use otterkeeper_api::members::Member;
 use otterkeeper_api::names::{MemberRole, Role};
+use otterkeeper_api::status::Status;
 
 /// What a command asks for.
 pub(super) enum Goal {
@@ -34,28 +35,27 @@ impl Request {
 
     /// Whether the change has been made, or `None` if this status does not show that yet.
     pub(super) fn is_made(&mut self, now: &Status) -> Option<bool> {
-        let summary = &now.summary;
-        let is_successor = summary.role == Role::Leader
-            && summary.cluster == self.before.summary.cluster
-            && now.term.0 > self.before.term.0;
+        let is_successor = now.role == Role::Leader
+            && now.cluster == self.before.cluster
+            && now.term > self.before.term;
         if !is_successor {
             return None;
         }
-        if self.inherited.0 != now.term.0 {
-            self.inherited = (now.term.0, now.last_index.0);
+        if self.inherited.0 != now.term {
+            self.inherited = (now.term, now.last_index?.0);
         }
         // The request may be among the entries that it has yet to apply.
-        if summary.applied.0 < self.inherited.1.max(now.configuration.0) {
+        if now.applied.0 < self.inherited.1.max(now.configuration?.0) {
             return None;
         }
-        // Below feature level 4, the status does not name the member that is changing.
-        let is_pending = summary.pending.iter().any(|it| it.id == self.id)
-            || summary.change_pending && summary.pending.is_empty();
-        let role = |status| self.member(status).map(|it| it.standing);
+        // A change that names no member, such as one of addresses, may hide the outcome too.
+        let is_pending = now.pending.iter().any(|it| it.id == self.id)
+            || now.change_pending && now.pending.is_empty();
+        let role = |status| self.member(status).map(|member| member.role);
         match &self.goal {
             Goal::Cancellation => Some(!is_pending),
             _ if is_pending => None,
-            _ if now.configuration == self.before.configuration => Some(false),
+            _ if now.configuration? == self.before.configuration? => Some(false),
             Goal::Role(goal) => Some(role(now) == Some(*goal) && role(&self.before) != role(now)),
             Goal::Removal => Some(role(now).is_none() && role(&self.before).is_some()),
             Goal::Replacement(address) => self.is_replaced(address.as_ref(), now).then_some(true),
@@ -67,12 +67,8 @@ impl Request {
         let Some((old, new)) = self.member(&self.before).zip(self.member(now)) else {
             return false;
         };
-        let mut peers = now.peers.iter();
-        let takes_part =
-            now.summary.id == Some(self.id) || peers.any(|it| it.id == self.id && it.matched.0 > 0);
-        takes_part
-            && new.standing == old.standing
-            && new.address == *address.unwrap_or(&old.address)
+        let takes_part = now.id == Some(self.id) || new.matched.is_some_and(|index| index.0 > 0);
+        takes_part && new.role == old.role && new.address == *address.unwrap_or(&old.address)
     }
 
     fn member<'a>(&self, status: &'a Status) -> Option<&'a Member> {
@@ -83,26 +79,25 @@ impl Request {
 #[cfg(test)]
 mod tests {
     use otterkeeper_api::Decimal;
-    use otterkeeper_api::legacy::Peer;
 
     use super::*;
 
     /// A leader that has applied its whole log, in which member 3 has this role.
     fn leader(term: u64, configuration: u64, role: Option<MemberRole>) -> Status {
-        let mut status = Status {
-            term: Decimal(term),
-            configuration: Decimal(configuration),
-            last_index: Decimal(20),
-            members: Vec::from_iter(role.map(|standing| Member {
+        Status {
+            role: Role::Leader,
+            term,
+            configuration: Some(Decimal(configuration)),
+            last_index: Some(Decimal(20)),
+            applied: Decimal(20),
+            members: Vec::from_iter(role.map(|role| Member {
                 id: 3,
                 address: "old:1".into(),
-                standing,
+                role,
+                ..Member::default()
             })),
             ..Status::default()
-        };
-        status.summary.role = Role::Leader;
-        status.summary.applied = Decimal(20);
-        status
+        }
     }
 
     const VOTER: Option<MemberRole> = Some(MemberRole::Voter);
@@ -115,16 +110,31 @@ mod tests {
         assert_eq!(removal().is_made(&leader(2, 9, VOTER)), Some(false));
 
         let (mut request, mut now) = (removal(), leader(2, 5, VOTER));
-        now.last_index = Decimal(21);
+        now.last_index = Some(Decimal(21));
         assert_eq!(request.is_made(&now), None);
         // Later writes do not delay the answer.
-        (now.summary.applied, now.last_index) = (Decimal(21), Decimal(30));
+        (now.applied, now.last_index) = (Decimal(21), Some(Decimal(30)));
         assert_eq!(request.is_made(&now), Some(false));
-        now.summary.change_pending = true;
+        now.change_pending = true;
         assert_eq!(request.is_made(&now), None);
 
         let mut stranger = Request::new(3, Goal::Removal, leader(1, 5, None));
         assert_eq!(stranger.is_made(&leader(2, 9, None)), Some(false));
+    }
+
+    #[test]
+    fn a_status_without_the_index_of_its_configuration_proves_nothing() {
+        let unindexed = |status| Status {
+            configuration: None,
+            ..status
+        };
+        let mut request = Request::new(3, Goal::Removal, leader(1, 5, VOTER));
+        assert_eq!(request.is_made(&unindexed(leader(2, 9, None))), None);
+
+        let mut now = leader(2, 5, VOTER);
+        now.members[0].matched = Some(Decimal(20));
+        let mut request = Request::new(3, Goal::Replacement(None), unindexed(leader(1, 5, VOTER)));
+        assert_eq!(request.is_made(&now), None);
     }
 
     #[test]
@@ -136,11 +146,7 @@ mod tests {
             (Some("new:1".into()), 9, 20, None),
         ] {
             let mut now = leader(2, configuration, VOTER);
-            now.peers.push(Peer {
-                id: 3,
-                matched: Decimal(matched),
-                ..Peer::default()
-            });
+            now.members[0].matched = Some(Decimal(matched));
             let mut request = Request::new(3, Goal::Replacement(address), leader(1, 5, VOTER));
             assert_eq!(request.is_made(&now), expected);
         }

@@ -43,16 +43,13 @@ pub(super) async fn change(
     leader: &Leader<'_>,
     id: u64,
     goal: Goal,
-    path: &str,
+    (method, path): (&str, &str),
+    body: &str,
 ) -> Result<(), Failed> {
-    let method = match goal {
-        Goal::Removal => "DELETE",
-        _ => "POST",
-    };
     let mut watch = Watch::new(leader, id);
     watch.request = leader.status().await.map(|it| Request::new(id, goal, it));
     let failed = tokio::select! {
-        reply = leader.ask_within(Duration::MAX, method, path) => match reply {
+        reply = leader.ask_within(Duration::MAX, method, path, body) => match reply {
             Ok(_) => return Ok(()),
             Err(failed) => failed,
         },

@@ -7,8 +7,8 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use otterkeeper_api::ErrorReply;
-use otterkeeper_api::legacy::Status;
 use otterkeeper_api::names::Role;
+use otterkeeper_api::status::Status;
 use otterkeeper_node::lifecycle::{keep_successor, recovery_prevails};
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use otterkeeper_server::peer::KEEP_ONE_CLUSTER;
@@ -67,7 +67,7 @@ impl Answer {
     }
 
     pub(crate) fn leads(&self) -> bool {
-        self.status.summary.role == Role::Leader
+        self.status.role == Role::Leader
     }
 }
 
@@ -86,16 +86,12 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
         let answer = status_of(access, &server).await.and_then(Answer::read);
         if let Ok(Answer { status, .. }) = &answer {
             // Members of two clusters may have the same number.
-            let member = |id| (id, status.summary.cluster.clone());
-            if status
-                .summary
-                .id
-                .is_some_and(|id| !known.insert(member(id)))
-            {
+            let member = |id| (id, status.cluster.clone());
+            if status.id.is_some_and(|id| !known.insert(member(id))) {
                 continue;
             }
-            let others = status.other_members.iter();
-            ahead.extend(others.map(|other| (other.http.clone(), Some(member(other.id)))));
+            let others = status.other_addresses();
+            ahead.extend(others.map(|(id, address)| (address.to_owned(), Some(member(id)))));
         }
         answers.insert(server, answer);
     }
@@ -109,7 +105,7 @@ pub(crate) async fn status_of(access: &Access, server: &str) -> Result<Value, No
         .await
         .map_err(|error| NoStatus::Down(error.to_string()))?;
     let ask = async {
-        match exchange_within(2 * LIMIT, access, server, ("GET", "/api/status"), &[]).await {
+        match exchange_within(2 * LIMIT, access, server, ("GET", "/api/v1/status"), &[]).await {
             Ok(reply) => Ok(reply),
             // If the port is open, what failed came after that, such as the TLS handshake.
             Err(why) if otterkeeper_client::connect_tcp(server).await.is_ok() => {
@@ -154,8 +150,10 @@ pub(super) fn down(answers: &Answers) -> Vec<&str> {
 
 /// The ID that other members list for this address, unless they disagree.
 pub(super) fn id_at(answers: &Answers, server: &str) -> Option<u64> {
-    let members = statuses(answers).flat_map(|(_, status)| &status.other_members);
-    let mut ids = members.filter(|it| it.http == server).map(|it| it.id);
+    let members = statuses(answers).flat_map(|(_, status)| status.other_addresses());
+    let mut ids = members
+        .filter(|(_, address)| *address == server)
+        .map(|(id, _)| id);
     let id = ids.next()?;
     ids.all(|other| other == id).then_some(id)
 }
@@ -163,15 +161,15 @@ pub(super) fn id_at(answers: &Answers, server: &str) -> Option<u64> {
 /// The addresses in `--server` that are down and belong to no member, as after a removal. A member
 /// can have several addresses, so that is certain only if every member has answered.
 pub(crate) fn stale_addresses(answers: &Answers) -> Vec<&str> {
-    let has_answered = |id| statuses(answers).any(|(_, status)| status.summary.id == Some(id));
+    let has_answered = |id| statuses(answers).any(|(_, status)| status.id == Some(id));
     let is_complete = answers.values().flatten().any(|answer| {
         let members = &answer.status.members;
         answer.leads() && !members.is_empty() && members.iter().all(|it| has_answered(it.id))
     });
     let is_listed = |server: &str| {
         statuses(answers)
-            .flat_map(|(_, status)| &status.other_members)
-            .any(|other| other.http == server)
+            .flat_map(|(_, status)| status.other_addresses())
+            .any(|(_, address)| address == server)
     };
     let mut stale = down(answers);
     stale.retain(|server| is_complete && !is_listed(server));
@@ -189,27 +187,23 @@ pub(super) fn no_leader(answers: &Answers) -> String {
 pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
     let mut clusters = BTreeMap::<&str, Vec<(&String, &Status)>>::new();
     for (server, status) in statuses(answers) {
-        if let Some(cluster) = &status.summary.cluster {
+        if let Some(cluster) = &status.cluster {
             clusters.entry(cluster).or_default().push((server, status));
         }
     }
     let describe = |members: &Vec<(&String, &Status)>| {
         let servers: Vec<&str> = members.iter().map(|(server, _)| server.as_str()).collect();
         let any = |holds: fn(&Status) -> bool| members.iter().any(|(_, status)| holds(status));
-        let state = if any(|it| is_in(it, "yielded")) {
+        let state = if any(|it| it.is_in("yielded")) {
             "has yielded, and serves nothing"
-        } else if any(|it| it.waits_for.is_some() && !is_in(it, "old-copy")) {
+        } else if any(|it| it.obstacle().is_some() && !it.is_in("old-copy")) {
             "restored or recovered, has never served"
-        } else if any(|it| it.summary.leader.is_some()) {
+        } else if any(|it| it.leader.is_some()) {
             "serving clients"
         } else {
             "without a leader"
         };
-        let znodes = members
-            .iter()
-            .map(|(_, it)| it.summary.znodes)
-            .max()
-            .unwrap_or(0);
+        let znodes = members.iter().map(|(_, it)| it.znodes).max().unwrap_or(0);
         format!("{}: {state}, {znodes} znodes", servers.join(", "))
     };
     let clusters: Vec<String> = clusters.values().map(describe).collect();
@@ -226,13 +220,12 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
 /// The advice if `recover` has made one of the clusters from another.
 fn succession(answers: &Answers) -> Option<String> {
     statuses(answers).find_map(|(_, new)| {
-        new.summary.supersedes.iter().find_map(|id| {
-            let old =
-                || statuses(answers).filter(|(_, it)| it.summary.cluster.as_ref() == Some(id));
-            let old_serves = old().any(|(_, it)| it.summary.leader.is_some());
-            let prevails = recovery_prevails(!is_in(new, "provisional"), old_serves);
+        new.supersedes.iter().find_map(|id| {
+            let old = || statuses(answers).filter(|(_, it)| it.cluster.as_ref() == Some(id));
+            let old_serves = old().any(|(_, it)| it.leader.is_some());
+            let prevails = recovery_prevails(!new.is_in("provisional"), old_serves);
             let servers = Vec::from_iter(old().map(|(server, _)| server.as_str())).join(", ");
-            let advice = keep_successor(new.summary.cluster.as_ref()?, id);
+            let advice = keep_successor(new.cluster.as_ref()?, id);
             (!servers.is_empty() && prevails)
                 .then(|| format!("{advice}. The servers to stop: {servers}"))
         })
@@ -246,15 +239,6 @@ pub(crate) fn error_text(body: &str) -> String {
         .as_ref()
         .map_or(body.trim(), |refusal| &refusal.message);
     text.chars().take(300).collect()
-}
-
-/// Whether a server reports this state of its lifecycle.
-pub(crate) fn is_in(status: &Status, state: &str) -> bool {
-    status
-        .summary
-        .lifecycle
-        .as_ref()
-        .is_some_and(|it| it.state == state)
 }
 
 /// The servers that have sent their status.

@@ -47,7 +47,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     };
     writeln!(io::stdout(), "{text}")?;
     for id in &top.missing {
-        errln!("warning: member {id} is left out, because it is down or runs an older version");
+        errln!("warning: member {id} is left out, because it is not responding");
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -4,11 +4,15 @@
 use core::time::Duration;
 use std::process::ExitCode;
 
+use otterkeeper_api::members::NextLeader;
+use serde_json::json;
+
 use super::leader::at_leader;
 use super::operator::Operator;
 use super::survey::{Answers, statuses};
 use crate::cli::console::print::errln;
 
+const ROUTE: &str = "/api/v1/leader";
 /// More than the leader waits for the outcome of an election on slow disks.
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -26,37 +30,32 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
     at_leader(&args.operator, async |leader| {
-        let path = match args.to {
-            Some(to) if leader.id == args.to => {
-                return Ok(format!("member {to} is already the leader"));
-            }
-            Some(to) => format!("/api/transfer?to={to}"),
-            None => "/api/transfer".to_owned(),
-        };
-        let (method, done) = if args.cancel {
-            ("DELETE", "cancelled")
-        } else {
-            ("POST", "transferred")
-        };
-        leader.ask_within(LIMIT, method, &path).await?;
-        if !args.cancel
-            && let Some(id) = preferred_voter(&leader.survey().await)
-        {
+        if args.cancel {
+            leader.ask_within(LIMIT, "DELETE", ROUTE, "").await?;
+            return Ok("cancelled".to_owned());
+        }
+        if let Some(to) = args.to.filter(|_| args.to == leader.id) {
+            return Ok(format!("member {to} is already the leader"));
+        }
+        let body = json!(NextLeader { id: args.to }).to_string();
+        leader.ask_within(LIMIT, "POST", ROUTE, &body).await?;
+        if let Some(id) = preferred_voter(&leader.survey().await) {
             errln!(
                 "warning: member {id} has a higher leader-priority, so leadership will move there \
                  once it is healthy, within seconds or, if it has just led, after a minute or more"
             );
         }
-        Ok(done.to_owned())
+        Ok("transferred".to_owned())
     })
 }
 
 /// The voter to which the current leader would hand over by itself.
 fn preferred_voter(answers: &Answers) -> Option<u64> {
     let leaders = answers.values().flatten().filter(|answer| answer.leads());
-    let leader = &leaders.max_by_key(|answer| answer.status.term.0)?.status;
-    let ranked = statuses(answers)
-        .filter_map(|(_, status)| status.summary.leader_priority.zip(status.summary.id));
-    let (priority, id) = ranked.filter(|(_, id)| leader.voters.contains(id)).max()?;
-    (priority > leader.summary.leader_priority?).then_some(id)
+    let leader = &leaders.max_by_key(|answer| answer.status.term)?.status;
+    let ranked = statuses(answers).filter_map(|(_, status)| status.leader_priority.zip(status.id));
+    let (priority, id) = ranked
+        .filter(|(_, id)| leader.voters().contains(id))
+        .max()?;
+    (priority > leader.leader_priority?).then_some(id)
 }

@@ -8,7 +8,7 @@ use axum::http::Request;
 use bytes::Bytes;
 use otterkeeper_api::dev::Role;
 use otterkeeper_api::names;
-use otterkeeper_api::status::MemberStatus;
+use otterkeeper_api::status::Status;
 use otterkeeper_client::dial;
 use otterkeeper_server::net::http_client::fetch;
 use tokio::time::sleep;
@@ -71,14 +71,16 @@ pub(super) async fn ready(shared: &Shared) {
 
 async fn report(address: SocketAddr) -> Option<Report> {
     let status = get(address, "/api/v1/status").await?;
-    let MemberStatus { summary, term, .. } = serde_json::from_slice(&status).ok()?;
-    let role = match summary.role {
+    let Status {
+        role, term, leader, ..
+    } = serde_json::from_slice(&status).ok()?;
+    let role = match role {
         names::Role::Leader => Role::Leader,
         names::Role::Follower => Role::Follower,
         names::Role::Candidate | names::Role::PreCandidate => Role::Candidate,
         names::Role::Unknown => return None,
     };
-    let leader = summary.leader.map(|id| id as usize);
+    let leader = leader.map(|id| id as usize);
     Some(Report { role, term, leader })
 }
 

@@ -1,4 +1,4 @@
-//! A client that dominates a busy member. Only administrators are told.
+//! A client that dominates a busy member. Shown only to administrators.
 
 use otterkeeper_api::cluster::Cluster;
 use otterkeeper_api::top::{LONGEST_TOP, Order, Rates, Top};
@@ -19,7 +19,7 @@ const DOMINANT_SHARE: f64 = 0.75;
 
 pub(super) async fn examine(access: &Access, answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     // The request is written to the audit log, so it is not sent without a reason.
-    let mut loads = cluster.reports().filter_map(|(_, report)| report.load);
+    let mut loads = cluster.reports().map(|(_, report)| report.load);
     if !loads.any(|load| load.share(BUSY, Order::Either) >= 1.0) {
         return Vec::new();
     }

@@ -70,10 +70,7 @@ fn leaderships(cluster: &Cluster) -> Vec<Leadership> {
 }
 
 fn changes(cluster: &Cluster, member: u64) -> &[RoleChange] {
-    let changes = cluster
-        .report(member)
-        .and_then(|report| report.changes.as_deref());
-    changes.unwrap_or_default()
+    cluster.report(member).map_or(&[], |report| &report.changes)
 }
 
 /// Whether the end of the old leadership was planned, and what its leader did.
@@ -96,7 +93,7 @@ fn reason(cluster: &Cluster, old: Leadership, new: Leadership) -> (bool, &'stati
         (Some(Reason::LeadershipTransferred), _) => (true, "handed over"),
         (Some(Reason::NoQuorum), _) => (false, "heard nothing from a majority"),
         (_, None) => (false, "became unreachable"),
-        (_, Some(report)) if report.uptime_ms.is_some_and(has_restarted) => (false, "restarted"),
+        (_, Some(report)) if has_restarted(report.uptime_ms) => (false, "restarted"),
         _ => (false, "was silent for an election timeout"),
     }
 }
@@ -120,7 +117,8 @@ mod tests {
     fn finding(first: &[&str], second: &[&str]) -> Option<Finding> {
         let members = (1..).zip([first, second]).map(|(id, changes)| {
             let changes = Vec::from_iter(changes.iter().map(|text| change(text)));
-            json!({ "id": id, "report": (!changes.is_empty()).then(|| json!({ "changes": changes })) })
+            let report = json!({ "changes": changes, "uptime_ms": 1_000_000 });
+            json!({ "id": id, "report": (!changes.is_empty()).then_some(report) })
         });
         let cluster = json!({ "at_ms": 1_000_000, "members": Vec::from_iter(members) });
         recent(&from_value(cluster).unwrap())

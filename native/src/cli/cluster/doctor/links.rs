@@ -4,7 +4,7 @@ use otterkeeper_api::cluster::{Cluster, ClusterMember, readable};
 use otterkeeper_api::names::{MemberRole, State};
 
 use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, is_in, statuses};
+use crate::cli::cluster::admin::survey::{Answers, statuses};
 
 /// A member that has just started may still be dialling.
 const CONNECT_MS: u64 = 2_000;
@@ -15,11 +15,11 @@ const FAR_US: u64 = 20_000;
 
 pub(super) fn broken(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     let should_be_linked = |member: &&ClusterMember| {
-        let uptime = member.report.as_ref().and_then(|report| report.uptime_ms);
-        let status = statuses(answers).find(|(_, status)| status.summary.id == Some(member.id));
+        let uptime = member.report.as_ref().map(|report| report.uptime_ms);
+        let status = statuses(answers).find(|(_, status)| status.id == Some(member.id));
         uptime.is_none_or(|uptime| uptime > CONNECT_MS)
             && status.is_some_and(|(_, status)| {
-                status.summary.state == State::Running && !is_in(status, "old-copy")
+                status.state == State::Running && !status.is_in("old-copy")
             })
     };
     let members = Vec::from_iter(cluster.members.iter().filter(should_be_linked));
@@ -57,7 +57,7 @@ pub(super) fn far_leader(cluster: &Cluster) -> Option<Finding> {
         .iter()
         .filter(|member| member.role == MemberRole::Voter);
     let voters = Vec::from_iter(voters.map(|member| member.id));
-    let priority = |id| cluster.report(id)?.status.as_ref()?.leader_priority;
+    let priority = |id| cluster.report(id)?.status.leader_priority;
     let own = majority_round_trip(cluster, leader, &voters)?;
     // An operator who has given the leader a higher priority wants it there.
     let rivals = voters

@@ -1,4 +1,4 @@
-//! Who still depends on `--allow-plain`. Only those who may see the sessions are told.
+//! Who still depends on `--allow-plain`. Shown only to those who may see the sessions.
 
 use core::time::Duration;
 
@@ -19,9 +19,8 @@ const LIMIT: Duration = Duration::from_secs(5);
 /// Asks a member that has `--allow-plain`, if there is one. It gathers the connections of the whole cluster.
 pub(super) async fn examine(access: &Access, answers: &Answers) -> Vec<Finding> {
     let allows_plain = |warning: &Warning| warning.kind == Warning::ALLOW_PLAIN;
-    let mut members = reachable(answers).filter(|(_, status)| status.summary.id.is_some());
-    let Some((server, _)) =
-        members.find(|(_, status)| status.summary.warnings.iter().any(allows_plain))
+    let mut members = reachable(answers).filter(|(_, status)| status.id.is_some());
+    let Some((server, _)) = members.find(|(_, status)| status.warnings.iter().any(allows_plain))
     else {
         return Vec::new();
     };
@@ -72,7 +71,7 @@ fn findings(plain: &Sessions) -> Vec<Finding> {
     if !plain.missing.is_empty() {
         let missing = list(&plain.missing);
         texts.push(format!(
-            "connections without TLS are unknown for {missing} (down, or an older version)"
+            "connections without TLS are unknown for {missing} (not responding)"
         ));
     }
     if texts.is_empty() {

@@ -1,12 +1,12 @@
 //! How many voters the cluster can lose, and which members are behind.
 
 use otterkeeper_api::cluster::Cluster;
-use otterkeeper_api::legacy::Status;
 use otterkeeper_api::names::{Role, State};
+use otterkeeper_api::status::Status;
 use tokio::time::sleep;
 
 use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, cluster_of, is_in, reachable, statuses};
+use crate::cli::cluster::admin::survey::{Answers, cluster_of, reachable, statuses};
 use crate::cli::remote::protection::Access;
 
 /// How many log entries a follower may lag before it is reported.
@@ -17,9 +17,8 @@ const LOOKS: usize = 4;
 /// The members' reports; empty if no server has them. Under load, a member is often behind for a
 /// moment, so this looks again before it settles for that.
 pub(super) async fn settled_cluster(access: &Access, answers: &Answers) -> Cluster {
-    let running = reachable(answers).filter(|(_, status)| status.summary.state == State::Running);
-    let Some((server, asked)) =
-        running.min_by_key(|(_, status)| status.summary.role != Role::Leader)
+    let running = reachable(answers).filter(|(_, status)| status.state == State::Running);
+    let Some((server, asked)) = running.min_by_key(|(_, status)| status.role != Role::Leader)
     else {
         return Cluster::default();
     };
@@ -38,7 +37,7 @@ pub(super) async fn settled_cluster(access: &Access, answers: &Answers) -> Clust
             sleep(Cluster::REUSED_FOR).await;
         }
         match cluster_of(access, server).await {
-            Ok(new) if new.cluster == asked.summary.cluster => cluster = new,
+            Ok(new) if new.cluster == asked.cluster => cluster = new,
             _ => break,
         }
         if is_settled(&cluster) {
@@ -49,16 +48,14 @@ pub(super) async fn settled_cluster(access: &Access, answers: &Answers) -> Clust
 }
 
 fn running_voters(leader: &Status, running: &[(&String, &Status)]) -> usize {
-    let following = running
-        .iter()
-        .filter(|(_, status)| status.summary.leader.is_some());
-    let ids = following.filter_map(|(_, status)| status.summary.id);
-    ids.filter(|id| leader.voters.contains(id)).count()
+    let following = running.iter().filter(|(_, status)| status.leader.is_some());
+    let ids = following.filter_map(|(_, status)| status.id);
+    ids.filter(|id| leader.voters().contains(id)).count()
 }
 
 /// The running voters beyond a majority, which is the most that the cluster could lose.
 fn spare(leader: &Status, running: &[(&String, &Status)]) -> usize {
-    running_voters(leader, running).saturating_sub(leader.voters.len() / 2 + 1)
+    running_voters(leader, running).saturating_sub(leader.voters().len() / 2 + 1)
 }
 
 pub(super) fn quorum(
@@ -66,7 +63,7 @@ pub(super) fn quorum(
     running: &[(&String, &Status)],
     cluster: &Cluster,
 ) -> Vec<Finding> {
-    let (up, all) = (running_voters(leader, running), leader.voters.len());
+    let (up, all) = (running_voters(leader, running), leader.voters().len());
     if all == 1 {
         let text =
             "there is only one voter, which is a single point of failure: add two more members";
@@ -109,10 +106,10 @@ pub(super) fn lag(
     cluster: &Cluster,
 ) -> Option<Finding> {
     // A server that waits to be added has no log yet, and an old copy gets none.
-    let id = status.summary.id.filter(|_| !is_in(status, "old-copy"))?;
-    let latest = cluster.report(id).and_then(|report| report.applied);
-    let applied = status.summary.applied.0.max(latest.unwrap_or_default().0);
-    let behind = leader.commit.0.saturating_sub(applied);
+    let id = status.id.filter(|_| !status.is_in("old-copy"))?;
+    let latest = cluster.report(id).map(|report| report.applied);
+    let applied = status.applied.0.max(latest.unwrap_or_default().0);
+    let behind = leader.committed.0.saturating_sub(applied);
     (behind > USUAL_LAG).then(|| {
         let text = format!(
             "{server} is {behind} entries behind the leader: if the lag does not shrink, check its \

@@ -86,7 +86,7 @@ pub(in crate::api::http) async fn may_stop(
     sleep(Cluster::REUSED_FOR).await;
     let cluster = stage.cluster().await?;
     cluster.may_stop(member.id).map_err(Refusal::conflict)?;
-    // The released reply has no body.
+    // A 204 has no body.
     let warning = cluster.stop_warning(member.id);
     let warning = warning.map(|text| [("otterkeeper-warning", text)]);
     Ok((StatusCode::NO_CONTENT, warning, ()).into_response())

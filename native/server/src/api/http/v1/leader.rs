@@ -1,7 +1,7 @@
 //! The leader over HTTP: where it is, and what only it can do: transfer the leadership and raise the feature level.
 
 use axum::Json;
-use axum::extract::{Extension, Query, State};
+use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use crate::api::cluster_report;
 use crate::api::http::arrival::Arrival;
 use crate::api::http::input::from_json;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{SiteHandle, in_text, on_node, running};
+use crate::api::http::site::{SiteHandle, on_node, running};
 
 /// `GET /api/v1/leader` shows the leader.
 pub(in crate::api::http) async fn show(
@@ -124,20 +124,6 @@ async fn elsewhere(
         let location = [(header::LOCATION, location)];
         (StatusCode::TEMPORARY_REDIRECT, location).into_response()
     }))
-}
-
-/// `POST /api/transfer?to=2` does what `transfer` does, at the leader alone.
-pub(in crate::api::http) async fn transfer_by_query(
-    State(site): State<SiteHandle>,
-    Query(NextLeader { id }): Query<NextLeader>,
-) -> Response {
-    let to = id.map(NodeId::of_server);
-    in_text(request(&site, Admin::Transfer { to }).await)
-}
-
-/// `DELETE /api/transfer` does what `cancel` does, at the leader alone.
-pub(in crate::api::http) async fn cancel_in_text(State(site): State<SiteHandle>) -> Response {
-    in_text(request(&site, Admin::CancelTransfer).await)
 }
 
 /// Passes a request of an operator to the node.

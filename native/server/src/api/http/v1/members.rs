@@ -6,9 +6,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use axum::Json;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::response::Response;
 use bytes::Bytes;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
@@ -23,7 +22,7 @@ use tokio::time::{Instant, sleep};
 use crate::api::cluster_report::standing_name;
 use crate::api::http::input::{Params, from_json};
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{Site, SiteHandle, in_text, running, while_caller_waits};
+use crate::api::http::site::{Site, SiteHandle, running, while_caller_waits};
 use crate::api::settled_members;
 use crate::driver::NodeHandle;
 use crate::membership;
@@ -32,7 +31,7 @@ use crate::os::address::host_port_of;
 /// Time for which a change is tried again if it meets another entry that leaves the roles as they are.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 const RETRY_EVERY: Duration = Duration::from_millis(50);
-/// A request stops waiting for a lasting change after this many seconds without progress.
+/// A request stops waiting for a change after this many seconds without progress.
 const NO_PROGRESS_S: u32 = 60;
 
 /// `GET /api/v1/members` lists the members.
@@ -83,7 +82,7 @@ pub(in crate::api::http) async fn show(
     .await?
 }
 
-/// The members that a lasting change has yet to add, promote or remove.
+/// The members that a change has yet to add, promote or remove.
 pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
     let members = view.machine().members();
     let (settled, wanted) = (members.settled(), members.wanted());
@@ -95,10 +94,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
             .chain(wanted.members())
             .map(|it| it.id),
     );
-    ids.retain(|id| {
-        view.machine().has_lasting_changes()
-            && settled.member(*id).map(seat) != wanted.member(*id).map(seat)
-    });
+    ids.retain(|id| settled.member(*id).map(seat) != wanted.member(*id).map(seat));
     // A learner that is still copying is no reason to worry, and its progress is shown instead.
     let mut unreachable = view.awaited_voters();
     unreachable.retain(|id| settled.voters().any(|voter| voter == *id));
@@ -135,13 +131,19 @@ pub(in crate::api::http) async fn put(
     Path(id): Path<u64>,
     body: Bytes,
 ) -> Result<Json<api::Member>, Refusal> {
-    let wanted: NewMember = from_json(&body)?;
-    if wanted.url.is_none() {
-        let why = "a new member needs a `url` of the form ws://HOST:PORT";
-        return Err(Refusal::bad_request(why));
-    }
-    while_caller_waits(&state.0, move |site, node| {
-        set_member(site, node, NodeId::of_server(id), wanted)
+    let NewMember {
+        url,
+        learner,
+        force,
+    } = from_json(&body)?;
+    let role = if learner {
+        MemberRole::Learner
+    } else {
+        MemberRole::Voter
+    };
+    while_caller_waits(&state.0, async move |site, node| {
+        let (member, share) = new_member(&site, &node, NodeId::of_server(id), &url, role).await?;
+        set_member(&site, &node, member, share, force).await
     })
     .await?;
     show(state, Path(id)).await
@@ -153,13 +155,10 @@ pub(in crate::api::http) async fn promote(
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
 ) -> Result<Json<api::Member>, Refusal> {
-    let wanted = NewMember {
-        url: None,
-        learner: false,
-        force,
-    };
-    while_caller_waits(&state.0, move |site, node| {
-        set_member(site, node, NodeId::of_server(id), wanted)
+    while_caller_waits(&state.0, async move |site, node| {
+        let member = node.with_view(|view| promoted(&view, NodeId::of_server(id)))?;
+        let share = site.peers.memory_share_of(member.id);
+        set_member(&site, &node, member, share, force).await
     })
     .await?;
     show(state, Path(id)).await
@@ -211,60 +210,27 @@ pub(in crate::api::http) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `POST /api/members/4?url=ws://HOST:PORT` does what `put` does, and without `url` what `promote` does.
-pub(in crate::api::http) async fn set_by_query(
-    State(site): State<SiteHandle>,
-    Path(id): Path<u64>,
-    Query(wanted): Query<NewMember>,
-) -> Response {
-    let done = while_caller_waits(&site, move |site, node| {
-        set_member(site, node, NodeId::of_server(id), wanted)
-    });
-    in_text(done.await)
-}
-
-/// `DELETE /api/members/4` does what `delete` does.
-pub(in crate::api::http) async fn remove_by_query(
-    State(site): State<SiteHandle>,
-    Path(id): Path<u64>,
-    Query(ForceQuery { force }): Query<ForceQuery>,
-) -> Response {
-    let done = while_caller_waits(&site, move |site, node| {
-        remove_member(site, node, NodeId::of_server(id), force)
-    });
-    in_text(done.await)
-}
-
-/// Adds a member, or gives one another role.
+/// Adds a member, or gives one another role. `share` is its share of memory.
 async fn set_member(
-    site: Rc<Site>,
-    node: NodeHandle,
-    id: NodeId,
-    wanted: NewMember,
+    site: &Site,
+    node: &NodeHandle,
+    member: Member,
+    share: Option<u64>,
+    force: bool,
 ) -> Result<(), Refusal> {
-    let standing = match wanted.learner {
-        true => MemberRole::Learner,
-        false => MemberRole::Voter,
-    };
-    let (member, share) = match wanted.url {
-        Some(url) => new_member(&site, &node, id, &url, standing).await?,
-        None => {
-            let member = node.with_view(|view| promoted(&view, id, standing))?;
-            (member, site.peers.memory_share_of(id))
-        }
-    };
-    if !wanted.learner && !wanted.force {
+    let id = member.id;
+    if member.standing.votes() && !force {
         let is_awaited = site
             .peers
             .lifecycle()
             .look(|lifecycle, _| lifecycle.awaits(id));
         if !is_awaited {
-            check(&site, &node, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
+            check(site, node, |check| check.new_voter(id, share)).map_err(Refusal::conflict)?;
         }
     }
     let (joining, leaving) = (vec![member], Vec::new());
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &node, id, request, wanted.force).await;
+    let changed = change(site, node, id, request, force).await;
     changed.map_err(Refusal::of_change)
 }
 
@@ -330,8 +296,7 @@ async fn change(
             .iter()
             .any(|it| why == it.to_string());
         // Trying again would undo a cancellation, or take the request to another leader.
-        let is_final = is_outcome_unknown(&why)
-            || !met_another && node.with_view(|view| view.machine().has_lasting_changes());
+        let is_final = is_outcome_unknown(&why) || !met_another;
         if is_final {
             return Err(why);
         }
@@ -391,16 +356,11 @@ async fn new_member(
     node: &NodeHandle,
     id: NodeId,
     url: &str,
-    standing: MemberRole,
+    role: MemberRole,
 ) -> Result<(Member, Option<u64>), Refusal> {
     if !id.is_valid() {
         let why = format!("a member ID can be at most {}", NodeId::MAX_SERVER_ID);
         return Err(Refusal::bad_request(why));
-    }
-    if !node.with_view(|view| view.machine().allows_member(id)) {
-        return Err(Refusal::bad_request(format!(
-            "member ID {id} is not between 1 and 255: run `otterkeeper cluster raise-level` first"
-        )));
     }
     let address = host_port_of(url)
         .ok_or_else(|| Refusal::bad_request(format!("{url} is not ws://HOST:PORT")))?;
@@ -431,30 +391,29 @@ async fn new_member(
         replica: met.replica.number(),
         address,
         clients: met.clients,
-        standing,
+        standing: role,
     };
     Ok((member, share))
 }
 
-/// Describes member `id` with another role.
-fn promoted(view: &View<'_>, id: NodeId, standing: MemberRole) -> Result<Member, Refusal> {
+/// Describes member `id` as a voter.
+fn promoted(view: &View<'_>, id: NodeId) -> Result<Member, Refusal> {
     match view.configuration().member(id) {
         None => Err(Refusal::new(
             StatusCode::NOT_FOUND,
             "NO_MEMBER",
             format!("{id} is not a member: give its address to add it"),
         )),
-        Some(member) if member.standing == standing => Err(Refusal::conflict(match standing {
-            MemberRole::Learner => format!("member {id} is already a learner"),
-            _ => format!("member {id} is already a voter"),
-        })),
+        Some(member) if member.standing == MemberRole::Voter => {
+            Err(Refusal::conflict(format!("member {id} is already a voter")))
+        }
         // Empty fields keep their values.
         Some(_) => Ok(Member {
             id,
             replica: ReplicaId(0),
             address: String::new(),
             clients: String::new(),
-            standing,
+            standing: MemberRole::Voter,
         }),
     }
 }

@@ -1,4 +1,4 @@
-//! The state of this server as JSON: `/api/v1/status`, and `/api/status` in its older shape.
+//! The state of this server as JSON: `/api/v1/status`.
 
 use core::time::Duration;
 
@@ -6,9 +6,10 @@ use axum::Json;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use otterkeeper_api::Decimal;
+use otterkeeper_api::members::Member;
 use otterkeeper_api::names::State as ServerState;
-use otterkeeper_api::status::{MemberStatus, Mirror, Status, Subtree, Summary, WaitingStatus};
-use otterkeeper_api::{Decimal, legacy};
+use otterkeeper_api::status::{Address, Mirror, Status, StatusReply, Subtree, WaitingStatus};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
 use otterkeeper_node::lifecycle::Phase;
@@ -17,9 +18,7 @@ use otterkeeper_node::service::tree::Tree;
 use tokio::task::spawn_blocking;
 
 use super::members;
-use crate::api::cluster_report::{
-    lifecycle, role_name, standing_name, state_without_node, stream_name,
-};
+use crate::api::cluster_report::{lifecycle, role_name, state_without_node, stream_name};
 use crate::api::http::arrival::Arrival;
 use crate::api::http::config_acl;
 use crate::api::http::guard::{is_administrator, may_see_paths};
@@ -120,20 +119,23 @@ pub(in crate::api::http) async fn show(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
-) -> Result<Json<Status>, Refusal> {
+) -> Result<Json<StatusReply>, Refusal> {
     loaded(&site).await?;
     let viewer = Viewer::of(&site, &arrival, &headers).await?;
     site.get(move |site| {
+        let other_members = other_members(site, arrival.is_for_administrators);
         Json(match site.node.get() {
-            Some(node) => Status::Member(Box::new(
-                node.with_view(|view| of_member(site, node, view, viewer)),
-            )),
-            None => Status::Waiting(WaitingStatus {
+            Some(node) => StatusReply::Member(Box::new(Status {
+                other_members,
+                ..node.with_view(|view| of_member(&site.peers, node, view, viewer))
+            })),
+            None => StatusReply::Waiting(WaitingStatus {
                 state: state_without_node(&site.peers),
                 lifecycle: Some(lifecycle(&site.peers)),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 waits_for: site.peers.lifecycle().waits_for(),
                 peers_reached: site.peers.reached(),
+                other_members,
                 warnings: warnings::current(&site.peers),
             }),
         })
@@ -153,7 +155,31 @@ async fn loaded(site: &SiteHandle) -> Result<(), Refusal> {
     site.get(check_loaded).await?
 }
 
-fn of_member(site: &Site, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> MemberStatus {
+/// The other servers, at the kind of port that the request came to.
+fn other_members(site: &Site, is_for_administrators: bool) -> Vec<Address> {
+    let mut addresses = if is_for_administrators {
+        site.peers.admin_addresses()
+    } else {
+        site.peers.addresses()
+    };
+    // A removed member may still be in the peer list.
+    if let Some(node) = site.node.get() {
+        node.with_view(|view| {
+            addresses.retain(|(id, _)| {
+                !view.machine().members().was_removed(*id)
+                    || view.configuration().member(*id).is_some()
+            });
+        });
+    }
+    let address = |(id, http): (NodeId, String)| Address {
+        id: id.server_id(),
+        http,
+    };
+    addresses.into_iter().map(address).collect()
+}
+
+/// The members, with their progress if this one leads.
+fn members_of(view: View<'_>) -> Vec<Member> {
     let peers = view.peers();
     let members = view.configuration().members().iter().map(|member| {
         let mut shown = members::in_json(&view, member);
@@ -163,28 +189,23 @@ fn of_member(site: &Site, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> 
         }
         shown
     });
-    MemberStatus {
-        summary: summary(&site.peers, node, view, viewer),
-        term: view.term().0,
-        members: members.collect(),
-        committed: Decimal(view.commit().0),
-    }
+    members.collect()
 }
 
-/// What this member tells the others, who pass it on.
-pub(in crate::api::http) fn for_members(peers: &Peers, node: &NodeHandle) -> Summary {
-    let mut summary = node.with_view(|view| summary(peers, node, view, Viewer::default()));
+/// The status in this member's report, which the others pass on.
+pub(in crate::api::http) fn for_members(peers: &Peers, node: &NodeHandle) -> Status {
+    let mut status = node.with_view(|view| of_member(peers, node, view, Viewer::default()));
     if node.is_leaving() {
-        summary.outage = Some(stopping().message);
+        status.outage = Some(stopping().message);
     }
-    summary
+    status
 }
 
-fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> Summary {
+fn of_member(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> Status {
     let machine = view.machine();
     let mut memory = memory::usage(peers.budget(), view);
     memory.largest_subtrees = viewer.largest_subtrees;
-    Summary {
+    Status {
         state: if peers.lifecycle().is_removed() {
             ServerState::Removed
         } else {
@@ -192,19 +213,27 @@ fn summary(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -> 
         },
         lifecycle: Some(lifecycle(peers)),
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        waits_for: None,
         feature_level: Some(machine.features()),
         newest_feature_level: Some(FEATURE_LEVEL),
         outage: outage(node),
         cluster: peers.lifecycle().cluster(),
         id: Some(view.id().server_id()),
         role: role_name(view.role()),
+        term: view.term().0,
         leader: view.leader().map(NodeId::server_id),
         leader_priority: Some(view.leader_priority()),
+        members: members_of(view),
+        configuration: Some(Decimal(view.configuration_index().0)),
+        other_members: Vec::new(),
         change_pending: machine.members().pending().is_some(),
         pending: members::pending(view),
         peers_reached: peers.reached(),
+        last_index: Some(Decimal(view.last().index.0)),
+        committed: Decimal(view.commit().0),
         applied: Decimal(view.applied().0),
         durable: Decimal(view.durable().0),
+        digest: Some(format!("{:016x}", view.tree_digest().1)),
         znodes: machine.tree().count(),
         data_bytes: machine.tree().data_bytes(),
         sessions: machine.session_count(),
@@ -238,97 +267,4 @@ fn quotas_exceeded(tree: &Tree) -> Vec<String> {
     over.take(SUBTREES_LISTED)
         .map(|(path, ..)| path.to_owned())
         .collect()
-}
-
-/// `GET /api/status`. The command line finds the other members by it, at the kind of port where it asks.
-pub(in crate::api::http) async fn show_older(
-    State(site): State<SiteHandle>,
-    Extension(arrival): Extension<Arrival>,
-    headers: HeaderMap,
-) -> Result<Response, Refusal> {
-    loaded(&site).await?;
-    let viewer = Viewer::of(&site, &arrival, &headers).await?;
-    site.get(move |site| {
-        let addresses = match arrival.is_for_administrators {
-            true => site.peers.admin_addresses(),
-            false => site.peers.addresses(),
-        };
-        let address = |(id, http): (NodeId, String)| legacy::Address {
-            id: id.server_id(),
-            http,
-        };
-        // A removed member may still be in the peer list.
-        let was_removed = |id| {
-            site.node.get().is_some_and(|node| {
-                node.with_view(|view| {
-                    view.machine().members().was_removed(id)
-                        && view.configuration().member(id).is_none()
-                })
-            })
-        };
-        let other_members = addresses
-            .into_iter()
-            .filter(|(id, _)| !was_removed(*id))
-            .map(address)
-            .collect();
-        match site.node.get() {
-            Some(node) => {
-                Json(node.with_view(|view| in_older_shape(site, node, view, viewer, other_members)))
-                    .into_response()
-            }
-            None => Json(legacy::WaitingStatus {
-                state: state_without_node(&site.peers),
-                lifecycle: Some(lifecycle(&site.peers)),
-                waits_for: site.peers.lifecycle().waits_for(),
-                peers_reached: site.peers.reached(),
-                warnings: warnings::current(&site.peers),
-                other_members,
-            })
-            .into_response(),
-        }
-    })
-    .await
-}
-
-fn in_older_shape(
-    site: &Site,
-    node: &NodeHandle,
-    view: View<'_>,
-    viewer: Viewer,
-    other_members: Vec<legacy::Address>,
-) -> legacy::Status {
-    let peers = view.peers().into_iter().map(|peer| legacy::Peer {
-        id: peer.id.server_id(),
-        stream: stream_name(peer.state),
-        matched: Decimal(peer.matched.0),
-        next: Decimal(peer.next.0),
-        inflight: peer.inflight,
-        inflight_bytes: peer.inflight_bytes,
-        caught_up: peer.caught_up,
-    });
-    let members = view.configuration().members().iter();
-    let members = members.map(|member| legacy::Member {
-        id: member.id.server_id(),
-        address: member.address.to_string(),
-        standing: standing_name(member.standing),
-    });
-    legacy::Status {
-        summary: summary(&site.peers, node, view, viewer),
-        waits_for: site.peers.lifecycle().waits_for(),
-        term: Decimal(view.term().0),
-        voters: view
-            .voters()
-            .iter()
-            .map(|voter| voter.server_id())
-            .collect(),
-        members: members.collect(),
-        configuration: Decimal(view.configuration_index().0),
-        lease_reads: view.settings().lease_reads,
-        commit: Decimal(view.commit().0),
-        first_index: Decimal(view.first_index().0),
-        last_index: Decimal(view.last().index.0),
-        other_members,
-        peers: peers.collect(),
-        digest: format!("{:016x}", view.tree_digest().1),
-    }
 }
