@@ -5,7 +5,7 @@ import re
 import socket
 import struct
 
-PATIENCE = 60
+TIMEOUT_SECONDS = 60
 CREATE, EXISTS, GET_DATA, SET_DATA, AUTH, SASL, WHO_AM_I = 1, 3, 4, 5, 100, 102, 107
 
 
@@ -29,7 +29,7 @@ def acl(*entries: tuple[int, str]) -> bytes:
 
 def dial(address: str) -> socket.socket:
     host, port = address.rsplit(":", 1)
-    return socket.create_connection((host.strip("[]"), int(port)), PATIENCE)
+    return socket.create_connection((host.strip("[]"), int(port)), TIMEOUT_SECONDS)
 
 
 class Session:

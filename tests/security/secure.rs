@@ -94,7 +94,7 @@ impl Writer {
     fn start(cluster: &Cluster, prefix: &'static str, tls: Option<Tls>) -> Self {
         let servers: Vec<String> = (0..3).map(|at| cluster.member(at).http.clone()).collect();
         let stop = Arc::<AtomicBool>::default();
-        let told = Arc::clone(&stop);
+        let stopped = Arc::clone(&stop);
         let acknowledged = Arc::<AtomicU32>::default();
         let count = Arc::clone(&acknowledged);
         let thread = spawn(move || {
@@ -107,7 +107,7 @@ impl Writer {
                     options = options.tls(tls);
                 }
                 let client = Client::connect(options).await.expect("it serves");
-                while !told.load(Ordering::Relaxed) {
+                while !stopped.load(Ordering::Relaxed) {
                     let path = format!("/{prefix}-{}", count.load(Ordering::Relaxed));
                     let made = client.create(&path, "", CreateMode::Persistent).await;
                     made.expect("every write is made");

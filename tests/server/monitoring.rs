@@ -39,8 +39,8 @@ impl Prometheus {
             .map(|at| &*cluster.member(at).http)
             .collect();
         let alerts = shipped("alerts.yml");
-        let patient = |line: &&str| !line.trim_start().starts_with("for:");
-        let alerts: Vec<&str> = alerts.lines().filter(patient).collect();
+        let is_not_a_delay = |line: &&str| !line.trim_start().starts_with("for:");
+        let alerts: Vec<&str> = alerts.lines().filter(is_not_a_delay).collect();
         let mut alerts = alerts.join("\n");
         for (old, new) in replaced {
             assert!(alerts.contains(old), "{old}");

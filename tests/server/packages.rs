@@ -70,21 +70,21 @@ fn the_unit_starts_the_sample_configuration() {
         .args(args.split(' ').skip(1))
         .env("NOTIFY_SOCKET", file("notify"));
     let mut server = Process::logged("the server", &mut command);
-    let told = || {
+    let notification = || {
         let mut text = [0; 200];
         let length = manager.recv(&mut text).expect("it speaks in time");
         String::from_utf8_lossy(&text[..length]).trim().to_owned()
     };
-    assert_eq!(told(), "READY=1");
-    wait_until("it reports that it leads", told, |told| {
-        told == "STATUS=Leader in term 1; leader: 1"
+    assert_eq!(notification(), "READY=1");
+    wait_until("it reports that it leads", notification, |message| {
+        message == "STATUS=Leader in term 1; leader: 1"
     });
     assert_eq!(http(&address, "GET", "/readyz").unwrap().0, 200);
     let refused = http(&address, "POST", "/api/v1/backup").unwrap();
     assert_eq!(refused.0, 401, "{}", refused.1);
     signal(server.id(), Signal::TERM);
-    wait_until("it reports that it stops", told, |told| {
-        told == "STOPPING=1"
+    wait_until("it reports that it stops", notification, |message| {
+        message == "STOPPING=1"
     });
     assert!(server.ends().success());
 }

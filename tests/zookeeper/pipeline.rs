@@ -516,8 +516,8 @@ fn a_limit_stops_the_client_that_passes_it() {
             (0..100).for_each(|_| assert_eq!(writer.answer(op::CREATE).error, 0));
         }
     }
-    let told = core::iter::from_fn(|| deaf.wire.frame()).count();
-    assert!(told < EVENTS as usize, "{told} events");
+    let received = core::iter::from_fn(|| deaf.wire.frame()).count();
+    assert!(received < EVENTS as usize, "{received} events");
 
     // One that opens too many connections: this address has one.
     let mut others: Vec<Client> = (0..3).map(|_| Client::new(zk)).collect();

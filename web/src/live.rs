@@ -120,7 +120,7 @@ pub(crate) fn visit(handle: &ModelHandle, address: &str) {
 pub(crate) fn show(handle: &ModelHandle, side: Side) {
     change(handle, |live| {
         (live.side, live.planned, live.outcome) = (side, None, None);
-        live.told.clear();
+        live.pages.clear();
         live.filter.clear();
         live.order = None;
     });
@@ -131,7 +131,7 @@ pub(crate) fn show(handle: &ModelHandle, side: Side) {
 pub(crate) fn sort(handle: &ModelHandle, order: Option<Order>) {
     change(handle, |live| {
         live.order = order;
-        live.told.clear();
+        live.pages.clear();
         live.filter.clear();
     });
     look(handle);
@@ -183,17 +183,17 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
                 return;
             }
             if end.is_empty() {
-                live.told.clear();
+                live.pages.clear();
             }
             // A second click on the same page brings nothing new.
             let last = live
-                .told
+                .pages
                 .last()
                 .and_then(|last| last.as_ref().ok()?.next.as_deref());
             if last.unwrap_or_default() != end {
                 return;
             }
-            live.told.push(match side {
+            live.pages.push(match side {
                 Side::Watches => reply::read::<Watches>(answer).map(Listing::from),
                 _ if order.is_some() => reply::read::<Top>(answer).map(Listing::from),
                 _ => reply::read::<Sessions>(answer).map(Listing::from),

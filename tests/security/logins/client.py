@@ -15,7 +15,7 @@ import json
 import os
 import sys
 
-from wire import PATIENCE, RefusedError, Session, auth, dial, digest_md5
+from wire import TIMEOUT_SECONDS, RefusedError, Session, auth, dial, digest_md5
 
 
 class Buffer(ctypes.Structure):
@@ -71,18 +71,18 @@ def kerberos(session, manner=""):
 def websocket(address, scheme, proof):
     from websockets.sync.client import connect
 
-    with connect(f"ws://{address}/ws", proxy=None, open_timeout=PATIENCE) as stream:
+    with connect(f"ws://{address}/ws", proxy=None, open_timeout=TIMEOUT_SECONDS) as stream:
         credentials = {"op": "auth", "scheme": scheme, "data": {"text": proof}}
         for request in ({"op": "connect", "timeout_ms": 30000}, credentials, {"op": "whoami"}):
             stream.send(json.dumps({"id": 1, **request}))
-            reply = json.loads(stream.recv(PATIENCE))
+            reply = json.loads(stream.recv(TIMEOUT_SECONDS))
             if "error" in reply:
                 raise RefusedError(reply["error"])
         return [(identity["scheme"], identity["id"]) for identity in reply["ok"]["ids"]]
 
 
 def status(address, method, scheme, proof, path):
-    connection = http.client.HTTPConnection(address, timeout=PATIENCE)
+    connection = http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)
     connection.request(method, "/api/v1/znodes" + path, headers={"Authorization": f"{scheme} {proof}"})
     return connection.getresponse().status
 

@@ -42,7 +42,7 @@ ZNODES = {
 
 class Session(wire.Session):
     def __init__(self, host="127.0.0.1", port=2181, certificate=None):
-        stream = socket.create_connection((host, port), wire.PATIENCE)
+        stream = socket.create_connection((host, port), wire.TIMEOUT_SECONDS)
         if certificate is not None:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE

@@ -45,7 +45,7 @@ const SHORT_SEEDS: u64 = 20_000;
 /// Counts as an operation in the statistics: bytes that are no request.
 const RAW: i32 = i32::MIN + 1;
 /// How many differences are printed before the test gives up.
-const TOLD: usize = 12;
+const MAX_FAILURES: usize = 12;
 
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test against-zookeeper"]
@@ -54,7 +54,7 @@ fn otterkeeper_answers_as_zookeeper_does() {
     let [alone, ensemble, short] = [ALONE, ENSEMBLE, SHORT].map(|wanted| wanted * fewer / 1_000);
     let mut run = Run::default();
     if number("OTTERKEEPER_SEED").is_some() {
-        run.told = usize::MAX;
+        run.history_shown = usize::MAX;
     }
     match number("OTTERKEEPER_SEED") {
         Some(seed) if seed < ENSEMBLE_SEEDS => run.phase(1, Lifetimes::Long, seed..=seed, 0),
@@ -100,7 +100,7 @@ struct Run {
     meant: BTreeMap<usize, u64>,
     failures: Vec<String>,
     /// How many actions before a difference are printed.
-    told: usize,
+    history_shown: usize,
     started: Instant,
 }
 
@@ -113,7 +113,7 @@ impl Default for Run {
             events: 0,
             meant: BTreeMap::new(),
             failures: Vec::new(),
-            told: 6,
+            history_shown: 6,
             started: Instant::now(),
         }
     }
@@ -141,7 +141,7 @@ impl Run {
         for seed in seeds {
             let stream = Stream::new(seed, 1 < members, lifetimes);
             self.stream(&addresses, stream, seed);
-            if until <= self.asked() || TOLD <= self.failures.len() {
+            if until <= self.asked() || MAX_FAILURES <= self.failures.len() {
                 break;
             }
             if SIGN < signed.elapsed() {
@@ -228,7 +228,7 @@ impl Run {
                 Verdict::Same => {}
                 Verdict::Meant(which) => *self.meant.entry(which).or_default() += 1,
                 Verdict::Different(what) => {
-                    let from = history.len().saturating_sub(self.told);
+                    let from = history.len().saturating_sub(self.history_shown);
                     let recent = &history[from..];
                     self.failures.push(format!(
                         "seed {seed}, action {}: {what}, connection {slot}\n  {action}\n  ZooKeeper: {}\n  \

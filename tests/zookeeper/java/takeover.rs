@@ -124,8 +124,8 @@ fn a_mirror_takes_over_without_losing_a_write() {
     let later = joining
         .map(|at| format!("tcp+tls://{}", others.member(at).zk))
         .join(",");
-    let (told, all) = (Arc::clone(&stop), format!("{},{later}", servers.join(",")));
-    let writer = spawn(move || self::runtime().block_on(write(all, &credentials, told)));
+    let (stopped, all) = (Arc::clone(&stop), format!("{},{later}", servers.join(",")));
+    let writer = spawn(move || self::runtime().block_on(write(all, &credentials, stopped)));
     // The pauses from here on give the writer time in each phase.
     sleep(Duration::from_secs(2));
     let leader = zookeeper.wait_for_leader();

@@ -34,7 +34,7 @@ from kazoo.exceptions import (
 
 from kazoo.security import ACL, Id, Permissions, make_acl, make_digest_acl
 from secured import kazoo
-from waiting import PATIENCE_SECONDS, wait_until
+from waiting import TIMEOUT_SECONDS, wait_until
 
 WRITERS = 6
 SESSION_SECONDS = 10
@@ -103,7 +103,7 @@ def basics(hosts):
     assert second.exists("/basics/alive", watch=lambda event: gone.set()) is not None
     owner.stop()
     owner.close()
-    assert gone.wait(PATIENCE_SECONDS), "the ephemeral znode outlived its session"
+    assert gone.wait(TIMEOUT_SECONDS), "the ephemeral znode outlived its session"
 
     # A transaction happens as a whole or not at all.
     transaction = first.transaction()

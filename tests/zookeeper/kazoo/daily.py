@@ -26,7 +26,7 @@ from kazoo.exceptions import (
 )
 from kazoo.security import make_acl, make_digest_acl
 from secured import kazoo
-from waiting import PATIENCE_SECONDS, wait_until
+from waiting import TIMEOUT_SECONDS, wait_until
 
 # A process of its own, so that it can be paused: it says what it learns of its session.
 PAUSED = """
@@ -56,7 +56,7 @@ class Day:
 
     def client(self, chroot="", **options):
         client = kazoo(hosts=self.hosts + chroot, timeout=10, **options)
-        client.start(timeout=PATIENCE_SECONDS)
+        client.start(timeout=TIMEOUT_SECONDS)
         self.clients.append(client)
         return client
 
@@ -86,7 +86,7 @@ def semaphore(day):
     assert sorted(first.lease_holders()) == ["a", "b"]
     refused(LockTimeout, lambda: third.acquire(timeout=1))
     second.release()
-    assert third.acquire(timeout=PATIENCE_SECONDS)
+    assert third.acquire(timeout=TIMEOUT_SECONDS)
     refused(ValueError, lambda: day.client().Semaphore("/daily/semaphore", "d", max_leases=3).acquire())
 
 
@@ -101,12 +101,12 @@ def leases(day):
 
 def shared_locks(day):
     readers = [day.client().ReadLock("/daily/shared") for _ in range(2)]
-    assert all(reader.acquire(timeout=PATIENCE_SECONDS) for reader in readers)
+    assert all(reader.acquire(timeout=TIMEOUT_SECONDS) for reader in readers)
     writer = day.client().WriteLock("/daily/shared")
     assert not writer.acquire(blocking=False)
     for reader in readers:
         reader.release()
-    assert writer.acquire(timeout=PATIENCE_SECONDS)
+    assert writer.acquire(timeout=TIMEOUT_SECONDS)
     assert not day.client().ReadLock("/daily/shared").acquire(blocking=False)
 
 
@@ -189,7 +189,7 @@ def pipelines(day):
     client = day.client()
     client.ensure_path("/daily/many")
     asked = [client.create_async("/daily/many/n-", b"x", sequence=True) for _ in range(2_000)]
-    made = [answer.get(timeout=PATIENCE_SECONDS) for answer in asked]
+    made = [answer.get(timeout=TIMEOUT_SECONDS) for answer in asked]
     assert made == sorted(set(made)) and len(made) == 2_000
 
 
@@ -206,8 +206,8 @@ def a_paused_client(day):
         # The last sign of life was no more than a third of the timeout before.
         assert 2.5 < time.monotonic() - stopped, "its session was ended too soon"
         os.kill(paused.pid, signal.SIGCONT)
-        told = [paused.stdout.readline().strip() for _ in range(3)]
-        assert told == [KazooState.SUSPENDED, KazooState.LOST, KazooState.CONNECTED], told
+        states = [paused.stdout.readline().strip() for _ in range(3)]
+        assert states == [KazooState.SUSPENDED, KazooState.LOST, KazooState.CONNECTED], states
         assert watcher.exists("/daily/paused") is None
     finally:
         paused.kill()

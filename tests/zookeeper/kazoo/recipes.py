@@ -15,7 +15,7 @@ from collections.abc import Callable
 from kazoo.exceptions import ConnectionLoss, NoNodeError, OperationTimeoutError, SessionExpiredError
 from kazoo.recipe.cache import TreeCache
 from secured import kazoo
-from waiting import PATIENCE_SECONDS, wait_until
+from waiting import TIMEOUT_SECONDS, wait_until
 
 SESSION_SECONDS = 10
 CLIENTS = 4
@@ -40,7 +40,7 @@ def connected(hosts, number):
 def word(host, name):
     """What a server answers to a four-letter word."""
     address, port = host.split(":")
-    with socket.create_connection((address, int(port)), timeout=PATIENCE_SECONDS) as stream:
+    with socket.create_connection((address, int(port)), timeout=TIMEOUT_SECONDS) as stream:
         stream.sendall(name)
         return stream.makefile().read()
 
@@ -82,7 +82,7 @@ class Stage:
 
         def join():
             for thread in threads:
-                thread.join(PATIENCE_SECONDS)
+                thread.join(TIMEOUT_SECONDS)
                 assert not thread.is_alive(), "a client hangs"
             if failures:
                 raise failures[0]
@@ -271,7 +271,7 @@ def double_barrier(stage):
     def work(client, number):
         own = client.DoubleBarrier("/recipe/double", CLIENTS, str(number))
         if number == 0:
-            assert waiting.wait(PATIENCE_SECONDS)
+            assert waiting.wait(TIMEOUT_SECONDS)
             assert not inside, inside
         own.enter()
         inside.append(number)

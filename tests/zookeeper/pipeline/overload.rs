@@ -211,8 +211,8 @@ fn the_reply_to_a_word_may_exceed_unsent_bytes() {
 #[test]
 fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
     // Unoptimised builds need seconds to copy this much.
-    let patient = ["--election-min-ms=4000", "--election-spread-ms=500"];
-    let mut cluster = Cluster::start_with(3, &patient);
+    let slow_elections = ["--election-min-ms=4000", "--election-spread-ms=500"];
+    let mut cluster = Cluster::start_with(3, &slow_elections);
     let leader = cluster.wait_for_leader();
     let (door, absent) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.stop(absent);

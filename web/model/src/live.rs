@@ -93,8 +93,8 @@ pub struct Live {
     /// Whether the server has stopped to report.
     pub is_lost: bool,
     pub side: Side,
-    /// What the server has told for this side, page by page.
-    pub told: Vec<Reply<Listing>>,
+    /// The server's replies for this side, page by page.
+    pub pages: Vec<Reply<Listing>>,
     pub metrics: Metrics,
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub filter: String,
@@ -119,7 +119,7 @@ impl Default for Live {
             cluster: Reported::default(),
             is_lost: false,
             side: Side::Members,
-            told: Vec::new(),
+            pages: Vec::new(),
             metrics: Metrics::default(),
             filter: String::new(),
             order: None,

@@ -34,7 +34,7 @@ use crate::telemetry::incidents::{Incident, note};
 
 pub(crate) use self::clients::{SessionFilter, WatchFilter, sessions, watches};
 pub(crate) use self::report::{
-    lifecycle, role_name, standing_name, state_without_node, stream_name,
+    lifecycle, member_role_name, role_name, state_without_node, stream_name,
 };
 pub(crate) use self::survey::{Survey, SurveyRequest, Viewer};
 pub(crate) use self::top::top;

@@ -83,7 +83,7 @@ pub(crate) async fn serve_behind(
     (site, monitor): (Rc<Site>, Monitor),
 ) {
     let (handle, mut calls) = SiteHandle::new(Arc::clone(endpoint.security()));
-    let (stage, wishes) = cluster::Stage::new();
+    let (stage, survey_requests) = cluster::Stage::new();
     let commands = Router::new().route("/commands", get(commands::list)).route(
         "/commands/{command}",
         get(commands::run).post(commands::run),
@@ -139,7 +139,7 @@ pub(crate) async fn serve_behind(
         }
     };
     let others = port::serve(listener, false, shared.clone(), routes, SILENCE_LIMIT);
-    let survey = Survey::new(site.peers.clone(), status::for_members).run(wishes);
+    let survey = Survey::new(site.peers.clone(), status::for_members).run(survey_requests);
     let answers = answer_members(site.peers.clone(), status::for_members);
     tokio::join!(
         run_calls,

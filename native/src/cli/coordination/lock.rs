@@ -169,7 +169,7 @@ impl Guarded {
         let (mut elapsed, mut overdue) = (pin!(elapsed(self.wait)), pin!(overdue(self.wait)));
         let mut is_waiting = true;
         let mut silence = pin!(sleep(SILENCE));
-        let mut is_told = false;
+        let mut has_warned = false;
         let path = lock.recipe().path().to_owned();
         lock.send(Lock::acquire);
         loop {
@@ -205,8 +205,8 @@ impl Guarded {
                     print_error(&format!("{path} was not acquired: the servers did not answer in time"));
                     return Err(Failure::Reported(NOT_HELD));
                 }
-                () = &mut silence, if is_waiting && !is_told => {
-                    is_told = true;
+                () = &mut silence, if is_waiting && !has_warned => {
+                    has_warned = true;
                     let holder = holder(session, &path).await.unwrap_or_default();
                     let holder = crate::cli::console::terminal::for_stderr(&holder);
                     errln!("waiting for {path}{holder}; press Ctrl-C to cancel");

@@ -27,7 +27,7 @@ import org.apache.zookeeper.data.Stat;
 
 public class Clients {
     static final int SESSION_MS = 10_000;
-    static final int PATIENCE_MS = 40_000;
+    static final int WAIT_TIMEOUT_MS = 40_000;
     /** How many writes must be acknowledged before the move, and again after it. */
     static final int WRITES = 100;
 
@@ -224,7 +224,7 @@ public class Clients {
     }
 
     static void require(Callable<Boolean> condition) throws Exception {
-        if (!eventually(PATIENCE_MS, condition)) {
+        if (!eventually(WAIT_TIMEOUT_MS, condition)) {
             throw new IllegalStateException("timed out after " + acknowledged.size() + " writes");
         }
     }

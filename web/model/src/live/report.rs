@@ -55,7 +55,7 @@ pub struct Settings {
 pub struct Member {
     pub id: NodeId,
     /// Its role in the configuration.
-    pub standing: MemberRole,
+    pub role: MemberRole,
     pub address: String,
     /// Why it does not answer.
     pub why: String,
@@ -183,7 +183,7 @@ impl Member {
         let (id, votes) = (NodeId(member.id), member.role != MemberRole::Learner);
         Self {
             id,
-            standing: member.role,
+            role: member.role,
             address: member.address,
             why: member.why.unwrap_or_default(),
             age_ms: member.age_ms.unwrap_or_default(),
@@ -192,7 +192,7 @@ impl Member {
     }
 
     const fn votes(&self) -> bool {
-        !matches!(self.standing, MemberRole::Learner | MemberRole::Demoted)
+        !matches!(self.role, MemberRole::Learner | MemberRole::Demoted)
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
 
 /// A member's role: that of its term, or that in the configuration if it has no vote.
 fn role(words: &Words, member: &Member, report: &Report) -> String {
-    match member.standing {
+    match member.role {
         MemberRole::Learner => words.get("live-learner"),
         _ => wording::role(words, report.view.role),
     }
@@ -243,7 +243,7 @@ fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Me
     let of_one = chosen.map(|member| {
         let id = member.id;
         let leads = member.report.as_ref().is_some_and(|one| one.view.role == Role::Leader);
-        let learner = member.standing == MemberRole::Learner;
+        let learner = member.role == MemberRole::Learner;
         html! {
             <>
                 { if learner || leads { html! {} } else { plan("live-transfer", Operation::Transfer(id)) } }

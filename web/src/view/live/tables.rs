@@ -35,12 +35,12 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
         live::change(handle, |live| {
             live.filter = text.trim().to_owned();
             // The old pages must not be continued under the new filter.
-            live.told.clear();
+            live.pages.clear();
         });
         live::look(handle);
     });
     let heads = columns.map(|key| html! { <th {key} scope="col">{ words.get(key) }</th> });
-    let rows = live.told.iter().flatten().flat_map(|page| &page.rows);
+    let rows = live.pages.iter().flatten().flat_map(|page| &page.rows);
     let rows = rows.enumerate().map(|(key, row)| {
         let cells = row.iter().enumerate().map(|(key, cell)| {
             // A column of its own would be scrolled out of sight.
@@ -52,11 +52,11 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     });
     let rows: Vec<Html> = rows.collect();
     let is_empty = rows.is_empty();
-    let told = live.told.last();
-    let page = told.and_then(|told| told.as_ref().ok());
+    let last = live.pages.last();
+    let page = last.and_then(|reply| reply.as_ref().ok());
     let missing = page.iter().flat_map(|page| &page.missing);
     let missing: Vec<String> = missing.map(u64::to_string).collect();
-    let refused = told.and_then(|told| told.as_ref().err());
+    let refused = last.and_then(|reply| reply.as_ref().err());
     let is_refused = refused.is_some();
     let more = page.and_then(|page| page.next.clone()).map(|next| {
         button(&props.handle, "live-next", "", move |handle| {
@@ -81,7 +81,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
                 <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
             </div>
-            { if told.is_some() && is_empty && !is_refused { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
+            { if last.is_some() && is_empty && !is_refused { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
             { for more }
         </>
     }

@@ -164,8 +164,8 @@ pub(crate) fn stream_name(state: PeerState) -> Stream {
     }
 }
 
-pub(crate) fn standing_name(standing: MemberRole) -> names::MemberRole {
-    match standing {
+pub(crate) fn member_role_name(role: MemberRole) -> names::MemberRole {
+    match role {
         MemberRole::Voter => names::MemberRole::Voter,
         MemberRole::Learner => names::MemberRole::Learner,
         MemberRole::Incoming => names::MemberRole::Incoming,

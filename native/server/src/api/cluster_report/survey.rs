@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{sleep_until, timeout_at};
 
-use super::report::{self, Answer, Summarize, standing_name, state_without_node};
+use super::report::{self, Answer, Summarize, member_role_name, state_without_node};
 use super::{Question, ms_since_1970};
 use crate::driver::NodeHandle;
 use crate::peer::Peers;
@@ -76,8 +76,8 @@ impl Survey {
         }
     }
 
-    /// Fulfils wishes for as long as it is polled.
-    pub(crate) async fn run(mut self, mut wishes: mpsc::Receiver<SurveyRequest>) {
+    /// Answers requests for as long as it is polled.
+    pub(crate) async fn run(mut self, mut requests: mpsc::Receiver<SurveyRequest>) {
         let mut viewers: Vec<Viewer> = Vec::new();
         let mut next = tokio::time::Instant::now();
         loop {
@@ -90,7 +90,7 @@ impl Survey {
                     viewers.retain(|viewer| !is_leaving && viewer.take(&state));
                     continue;
                 }
-                request = wishes.recv() => request,
+                request = requests.recv() => request,
             };
             let state = match &self.last {
                 Some((made, state)) if made.elapsed() <= LOOK_EVERY => state.clone(),
@@ -288,7 +288,7 @@ impl Asked {
 fn shown(member: &Member, answer: Answer, age: Option<Duration>) -> ClusterMember {
     ClusterMember {
         id: member.id.server_id(),
-        role: standing_name(member.standing),
+        role: member_role_name(member.standing),
         address: member.address.to_string(),
         state: answer.state,
         why: None,

@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proxy_that_replaces_the_host_is_told_the_remedy() {
+    fn a_proxy_that_replaces_the_host_learns_the_remedy() {
         for host in ["127.0.0.1:8080", "upstream"] {
             let refusal =
                 may_enter(Some(host), Some("https://keeper.example"), &[], &[]).unwrap_err();

@@ -40,7 +40,7 @@ impl Args {
     async fn take_over(&self) -> Result<String, Failed> {
         let begun = Instant::now();
         let mirror = self.find_mirror().await?;
-        let (mut told, mut caveats) = (Vec::new(), BTreeSet::new());
+        let (mut obstacles, mut caveats) = (Vec::new(), BTreeSet::new());
         loop {
             let is_late = self.timeout <= begun.elapsed();
             let method = if is_late { "DELETE" } else { "POST" };
@@ -55,12 +55,12 @@ impl Args {
             }
             // A switch that was interrupted may be waiting for its evidence again.
             if is_late && !(report.switching && report.obstacles.is_empty()) {
-                return Err(Failed(1, self.timed_out(&told, report.requested)));
+                return Err(Failed(1, self.timed_out(&obstacles, report.requested)));
             }
-            if told != report.obstacles && !report.obstacles.is_empty() {
+            if obstacles != report.obstacles && !report.obstacles.is_empty() {
                 errln!("waiting: {}", report.obstacles.join("; "));
             }
-            told = report.obstacles;
+            obstacles = report.obstacles;
             sleep(ASK_EVERY).await;
         }
     }

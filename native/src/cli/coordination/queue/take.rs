@@ -67,9 +67,9 @@ pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
         }
         let lease = (!args.warn).then(|| session.client.lease());
         if let Err(undone) = work(&args.command, args.job, lease, &mut entry, &mut signals).await {
-            let fate = put_back(entry, args.set_aside && undone.has_failed).await?;
+            let outcome = put_back(entry, args.set_aside && undone.has_failed).await?;
             let program = args.command[0].to_string_lossy();
-            print_error(&format!("{program}: {}; the entry {fate}", undone.why));
+            print_error(&format!("{program}: {}; the entry {outcome}", undone.why));
             return Err(undone.failure);
         }
         finish(entry, &mut signals).await

@@ -37,22 +37,22 @@ const UNREAD_LIMIT: Duration = Duration::from_secs(10);
 /// The way to the survey of the cluster, for all requests together.
 #[derive(Clone)]
 pub(in crate::api::http) struct Stage {
-    wishes: mpsc::Sender<SurveyRequest>,
+    requests: mpsc::Sender<SurveyRequest>,
     places: Arc<Semaphore>,
 }
 
 impl Stage {
-    /// A stage, and what is wished of it.
+    /// A stage, and the requests that it passes on.
     pub(in crate::api::http) fn new() -> (Self, mpsc::Receiver<SurveyRequest>) {
-        let (wishes, wished) = mpsc::channel(VIEWERS);
+        let (requests, receiver) = mpsc::channel(VIEWERS);
         let places = Arc::new(Semaphore::new(VIEWERS));
-        (Self { wishes, places }, wished)
+        (Self { requests, places }, receiver)
     }
 
     async fn survey(&self) -> Result<Bytes, Refusal> {
         let (sender, state) = oneshot::channel();
         // Sending fails only while the process stops.
-        let _ = self.wishes.send(SurveyRequest::Once(sender)).await;
+        let _ = self.requests.send(SurveyRequest::Once(sender)).await;
         state.await.map_err(|_| stopping())
     }
 
@@ -130,7 +130,7 @@ async fn follow(stage: Stage, arrival: &Arrival) -> Result<Response, Refusal> {
     let hang_up = Arc::clone(&arrival.hang_up);
     let viewer = Viewer { states, hang_up };
     // As above.
-    let _ = stage.wishes.send(SurveyRequest::Follow(viewer)).await;
+    let _ = stage.requests.send(SurveyRequest::Follow(viewer)).await;
     let events = unfold((unread, place), async |(mut unread, place)| {
         let state: Bytes = unread.recv().await?;
         let event = [b"data: ", &*state, b"\n\n"].concat();

@@ -19,7 +19,7 @@ use otterkeeper_node::node::{Admin, Reconfigure, View};
 use otterkeeper_node::request::Error;
 use tokio::time::{Instant, sleep};
 
-use crate::api::cluster_report::standing_name;
+use crate::api::cluster_report::member_role_name;
 use crate::api::http::input::{Params, from_json};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, running, while_caller_waits};
@@ -102,7 +102,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
         let progress = wanted.member(id).and(view.copy_progress(id));
         api::PendingChange {
             id: id.server_id(),
-            role: wanted.member(id).map(|it| standing_name(it.standing)),
+            role: wanted.member(id).map(|it| member_role_name(it.standing)),
             copied_bytes: progress.map(|it| it.copied),
             total_bytes: progress.map(|it| it.total),
             matched: progress.map(|it| Decimal(it.matched.0)),
@@ -116,7 +116,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
 pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Member {
     api::Member {
         id: member.id.server_id(),
-        role: standing_name(member.standing),
+        role: member_role_name(member.standing),
         leads: view.leader() == Some(member.id),
         address: member.address.to_string(),
         matched: None,
