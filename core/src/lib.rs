@@ -14,9 +14,6 @@
 //! 4. Keep the order of replies, events and hang-ups on each client connection.
 //! 5. After a crash, start with fresh entropy and a `Boot` that the written records allow: all
 //!    synced ones, then any prefix of the rest.
-//! 6. Before a new cluster's first election, give each node `FoundingLevel` with the highest level
-//!    that all founding members support: `FEATURE_LEVEL` if they run one version. Otherwise the
-//!    cluster starts at level 1, which lacks the session leases that keep locks exclusive.
 //!
 //! A driver may also report free disk space, its memory, damage and what peers say, and the node
 //! decides what follows.

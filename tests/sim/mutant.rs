@@ -12,7 +12,7 @@ use super::script::caught_by_stories;
 fn every_planted_bug_fails_a_story_or_is_hunted_by_seed() {
     let mut survivors = Vec::new();
     println!("{:<32} {:<26} {:>6}  how", "bug", "caught by", "events");
-    for &bug in Flaw::ALL {
+    for &bug in Flaw::ALL.iter().filter(|bug| !Flaw::RETIRED.contains(bug)) {
         let name = format!("{bug:?}");
         let mut is_caught = by_seed::must_catch(bug);
         for (story, failure) in caught_by_stories(bug) {

@@ -10,7 +10,7 @@ mod stage;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use otterkeeper_core::config::{FEATURE_LEVEL, Flaw};
+use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::ScriptError;
 use otterkeeper_core::sim::Property;
 
@@ -91,9 +91,7 @@ pub(crate) fn as_shipped(text: &str) -> String {
         // The limits follow from the election timeout, and the script's own take precedence.
         let election = words.iter().position(|it| *it == "election");
         let election = election.map_or(Vec::new(), |at| words.drain(at..at + 2).collect());
-        let later = "outage-grace 10s slow-disks on near-successor on";
-        let settings = format!("settings server {later} level {FEATURE_LEVEL}");
-        words.splice(2..2, election.into_iter().chain([&*settings]));
+        words.splice(2..2, election.into_iter().chain(["settings server"]));
         words.join(" ") + "\n"
     };
     text.lines().map(shipped).collect()

@@ -4,7 +4,7 @@
 use core::mem;
 use std::collections::VecDeque;
 
-use otterkeeper_client::internal::{EARLY_PING, expect_slow_replies, part_arrived};
+use otterkeeper_client::internal::{EARLY_PING, part_arrived};
 use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::{Span, Time};
@@ -42,8 +42,7 @@ impl Run {
             timeout_ms: 4_000,
             ..ClientConfig::new(1)
         };
-        let mut client = Client::new(config, seed, sim.now());
-        expect_slow_replies(&mut client);
+        let client = Client::new(config, seed, sim.now());
         let mut run = Self {
             sim,
             client,

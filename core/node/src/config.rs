@@ -33,28 +33,25 @@ pub const RESERVE_WAIT: Span = Span::from_ms(10);
 /// another step.
 pub const APPLY_LATER_FROM: u32 = 32;
 
-/// The default of [`NodeConfig::outage_grace`] on a server: ZooKeeper's usual `syncLimit`.
+/// The default of [`NodeConfig::outage_grace`]: ZooKeeper's usual `syncLimit`.
 const OUTAGE_GRACE: Span = Span::from_ms(10_000);
 
 /// The newest feature level that this version supports.
 // See docs/design-rules.md#feature-levels.
 pub const FEATURE_LEVEL: u32 = 5;
 
+/// The feature level to which a leader raises older data by itself: the [`FEATURE_LEVEL`] of the
+/// previous release. Every peer must support it, and no cluster is founded below it.
+pub const OLDEST_LEVEL: u32 = 5;
+
 /// The feature level from which new sessions get passwords that a copy of the data does not repeat.
 pub(crate) const SALTED_PASSWORDS_LEVEL: u32 = 5;
-
-/// A cluster that is founded at this feature level or above enforces its default memory budget.
-pub(crate) const MEMORY_BUDGET_LEVEL: u32 = 5;
 
 /// The feature level from which a membership change lasts until it is met or cancelled.
 pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 
-/// The feature level from which an administrator can end a session.
-pub(crate) const END_SESSION_LEVEL: u32 = 4;
-/// The feature level from which snapshots are compressed, and members announce slow entries.
-pub(crate) const LARGE_TREES_LEVEL: u32 = 4;
-
-/// The feature level from which members hold leases on sessions.
+/// The feature level from which every leader honours session leases. Below it, a member serves no
+/// session.
 #[doc(hidden)]
 pub const LEASE_LEVEL: u32 = 3;
 
@@ -67,26 +64,20 @@ pub(crate) const IMPORTED_SESSIONS_LEVEL: u32 = 3;
 /// The feature level from which a member may have server id 0, or one above 255.
 pub(crate) const ANY_ID_LEVEL: u32 = 3;
 
-/// The feature level from which a leader reports gaps in a follower's stream of commands.
-pub(crate) const GAP_LEVEL: u32 = 3;
-
-/// The feature level from which all members can log, relay and snapshot requests of [`MAX_REQUEST_BYTES`].
-pub(crate) const LONG_REQUEST_LEVEL: u32 = 3;
-
 /// The feature level from which writes may have [any operation](crate::request::Operation).
 pub const EXTENSIONS_LEVEL: u32 = 3;
 
 /// Upper bound of [`NodeConfig::request_bytes`].
 pub const MAX_REQUEST_BYTES: u32 = 64 << 20;
 
-/// Upper bound of a request below feature level 3, and at any level of everything in a request but znode data.
+/// Upper bound of everything in a request but znode data.
 pub const SHORT_REQUEST_BYTES: u32 = 8 << 20;
 
 /// Lower bound of [`NodeConfig::stall_limit_max`]. A write can wait for one sync and then need
 /// another, of up to 2 s each.
 const STALL_LIMIT_MAX: Span = Span::from_ms(6_000);
 
-/// Lower bound of a server's [`NodeConfig::leaderless_limit`], so that an election of 1 s
+/// Lower bound of the default [`NodeConfig::leaderless_limit`], so that an election of 1 s
 /// disconnects no client.
 const LEADERLESS_LIMIT: Span = Span::from_ms(1_200);
 
@@ -134,15 +125,9 @@ pub struct NodeConfig {
     pub leaderless_limit: Span,
     /// Longest time for which a ZooKeeper client stays connected during an outage that may pass by
     /// itself. No client stays for more than a third of its session timeout, unless the limit that
-    /// defines the outage is longer. Servers have 10 s; with zero, only those limits apply.
+    /// defines the outage is longer. With zero, only those limits apply.
     // See docs/design-rules.md#outages.
     pub outage_grace: Span,
-    /// Whether leadership transfers and snapshot transfers allow for a member whose disk is slow.
-    /// Servers have this.
-    pub waits_for_slow_disks: bool,
-    /// Whether a leader chooses the nearest of equally good successors, instead of the one with the
-    /// lowest ID. Servers have this.
-    pub prefers_near_successor: bool,
     /// Time after which an unanswered message between members is sent again: a snapshot part, a probe, a read
     /// index request or a forwarded command.
     pub retry: Span,
@@ -161,12 +146,8 @@ pub struct NodeConfig {
 
     /// Appends in flight to one peer.
     pub inflight_messages: u32,
-    /// Rounds of replication in which a learner must catch up; then the change of members that waits for it
-    /// is given up. A learner has caught up after a round shorter than the shortest election timeout.
-    /// Not used from feature level 4 on.
-    pub catch_up_rounds: u32,
-    /// Time after which an unfinished change of the members is given up. From feature level 4 on,
-    /// only a client's change is, and only time without progress counts.
+    /// Time without progress after which a client's membership change is given up. An operator's
+    /// lasts until it is met or cancelled.
     pub change_limit: Span,
     /// How long a leader keeps sending to a removed member, so that the member learns of its removal.
     pub farewell: Span,
@@ -230,7 +211,7 @@ pub struct NodeConfig {
     /// Ephemeral znodes of one session, or 0 for any number.
     pub ephemerals_per_session: u32,
     /// Bytes of one client request, and so of one command in the log (ZooKeeper's `jute.maxbuffer`). See
-    /// [`NodeConfig::request_bytes_at`].
+    /// [`NodeConfig::request_limit`].
     pub request_bytes: u32,
     /// Elements of one path.
     pub max_depth: u32,
@@ -279,12 +260,9 @@ impl NodeConfig {
             apply_later_from: 0,
             heartbeat: Span::from_ms(50),
             disk_stall_limit: Span::from_ms(800),
-            leaderless_limit: Span::from_ms(800),
-            outage_grace: Span(0),
-            waits_for_slow_disks: false,
-            prefers_near_successor: false,
+            leaderless_limit: LEADERLESS_LIMIT,
+            outage_grace: OUTAGE_GRACE,
             retry: Span::from_ms(200),
-            catch_up_rounds: 10,
             change_limit: Span::from_ms(60_000),
             farewell: Span::from_ms(2_000),
             lease_reads: false,
@@ -314,8 +292,8 @@ impl NodeConfig {
             requests_per_connection: 10_000,
             connections: 20_000,
             requests_per_second: 0,
-            watches_per_connection: 0,
-            ephemerals_per_session: 0,
+            watches_per_connection: 1_000_000,
+            ephemerals_per_session: 100_000,
             request_bytes: 0xF_FFFF,
             max_depth: 1_024,
             identity_bytes: 8 << 10,
@@ -330,8 +308,8 @@ impl NodeConfig {
         }
     }
 
-    /// These settings with the options that servers turn on by default. With [`FEATURE_LEVEL`], at
-    /// which new clusters start, this defines the product as shipped.
+    /// These settings with the optimisations that servers turn on. Without them, a node runs Raft
+    /// as the paper has it, which is as safe but slower.
     #[must_use]
     pub fn for_server(self) -> Self {
         let mut config = Self {
@@ -340,11 +318,6 @@ impl NodeConfig {
             batch_wait: BATCH_WAIT,
             reserve_wait: RESERVE_WAIT,
             apply_later_from: APPLY_LATER_FROM,
-            outage_grace: OUTAGE_GRACE,
-            waits_for_slow_disks: true,
-            prefers_near_successor: true,
-            watches_per_connection: 1_000_000,
-            ephemerals_per_session: 100_000,
             // The flight recorder keeps the notes.
             notes: true,
             lean: true,
@@ -361,13 +334,10 @@ impl NodeConfig {
         self.pending_bytes = self.pending_bytes.max(2 * u64::from(self.request_bytes));
     }
 
-    /// The limit on a request that is in force at this feature level.
+    /// The limit on a request that is in force.
     #[must_use]
-    pub fn request_bytes_at(&self, level: u32) -> u32 {
-        self.request_bytes.min(match level {
-            LONG_REQUEST_LEVEL.. => MAX_REQUEST_BYTES,
-            _ => SHORT_REQUEST_BYTES,
-        })
+    pub fn request_limit(&self) -> u32 {
+        self.request_bytes.min(MAX_REQUEST_BYTES)
     }
 
     /// How long a member may go without writing or applying what it should. After that it gives up any leadership and

@@ -3,7 +3,6 @@
 #[cfg(any(test, feature = "test-cluster"))]
 pub mod test_cluster;
 
-pub use otterkeeper_protocol::client::internal::expect_slow_replies;
 pub use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict, is_receipt};
 
 pub use crate::config::budget::fit_buffers;

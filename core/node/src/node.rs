@@ -166,7 +166,7 @@ impl Node {
         }
         machine.tree.flaw = config.planted;
         Ok(Self {
-            clients: Clients::new(incarnation, now, config.retry),
+            clients: Clients::new(incarnation, now),
             forwarded: ForwardedStreams::default(),
             renewals: Renewals::default(),
             expiry: Expiry::default(),
@@ -503,9 +503,6 @@ impl Node {
             if term.is_some() {
                 self.begin_leadership();
             }
-        }
-        if self.replica.has_leases() {
-            self.replica.deadlines.grant_grace();
         }
         if self.replica.serves_as_leader() {
             if let Some(command) = self.expiry.step(&mut self.replica) {

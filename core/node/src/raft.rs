@@ -202,8 +202,6 @@ pub struct Raft {
     /// The leader that this node has promised not to replace.
     promise: Promise,
     peer_promises: Vec<PeerPromise>,
-    /// Whether a slow but steady learner may become a voter, as it may from feature level 4 on.
-    pub(crate) promotes_slow_learners: bool,
     /// Whether new entries must wait for the snapshot that is about to shorten the log.
     pub(crate) is_log_full: bool,
     /// The peers that should lead only if no other can.
@@ -321,7 +319,6 @@ impl Raft {
             transfer_retry: Retry::default(),
             promise: Promise::default(),
             peer_promises: Vec::new(),
-            promotes_slow_learners: false,
             is_log_full: false,
             unfit: Vec::new(),
             read_index_requests: ReadIndexRequests::new(seed),

@@ -46,7 +46,7 @@ mod watches;
 #[doc(hidden)]
 pub mod internal {
     pub use super::parts::{Assembler, EMPTY_PART, PART_BYTES, split};
-    pub use super::slow_replies::{EARLY_PING, expect_slow_replies, part_arrived, ping};
+    pub use super::slow_replies::{EARLY_PING, part_arrived, ping};
 }
 
 pub use self::config::ClientConfig;
@@ -145,11 +145,8 @@ pub struct Client {
     rearmed: Time,
     /// The time of the last arrival.
     heard: Time,
-    /// The time of the last request.
-    asked: Time,
     /// When the client sent its last ping, or a later request that has been answered.
     pinged: Time,
-    expects_slow_replies: bool,
     /// The session exists at least until this time, as the last answered request proves.
     sure_until: Time,
     is_unsure: bool,
@@ -200,9 +197,7 @@ impl Client {
             in_parts: false,
             rearmed: now,
             heard: now,
-            asked: now,
             pinged: now,
-            expects_slow_replies: false,
             sure_until: now,
             is_unsure: false,
             last_tag: 0,

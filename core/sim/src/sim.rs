@@ -65,7 +65,7 @@ use self::world::net::Net;
 use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::{Flaw, LEASE_LEVEL};
+use crate::config::Flaw;
 use crate::node::{NodeOutput, View};
 use crate::raft::note::Role;
 use crate::recipe::group::GroupMember;
@@ -165,7 +165,6 @@ impl Sim {
     }
 
     fn all_down(config: SimSettings, seed: u64) -> Self {
-        let is_restored = config.begins_after != Index(0);
         let now = config.start;
         let net_rng = Rng::stream(seed, stream::NET);
         Self {
@@ -185,7 +184,7 @@ impl Sim {
                 .faults
                 .map(|faults| Nemesis::new(faults, now, Rng::stream(seed, stream::FAULTS))),
             checker: Checker::new(&config),
-            monitor: Monitor::new(now, !is_restored && config.level >= LEASE_LEVEL),
+            monitor: Monitor::new(now),
             clocks: Clocks::new(now),
             wrong_clocks: Vec::new(),
             flaw: config.planted,
@@ -707,7 +706,6 @@ impl Sim {
             timeout_ms,
             read_only: false,
             repeat: false,
-            slow_replies: self.config.slow_replies,
             flaw: self.flaw,
             now: self.now,
             rng: Rng::stream(self.seed, stream::CLIENT + u64::from(id.0)),

@@ -1,7 +1,7 @@
 //! What only Otterkeeper's own crates need.
 
 pub use otterkeeper_protocol::client::internal::{
-    Assembler, EARLY_PING, EMPTY_PART, PART_BYTES, expect_slow_replies, part_arrived, split,
+    Assembler, EARLY_PING, EMPTY_PART, PART_BYTES, part_arrived, split,
 };
 pub use otterkeeper_protocol::internal::{Retry, RetryEvent, first_failure};
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
-use otterkeeper_protocol::client::internal::{expect_slow_replies, part_arrived};
+use otterkeeper_protocol::client::internal::part_arrived;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::Routes;
 use otterkeeper_protocol::recipe::Protection;
@@ -127,8 +127,7 @@ impl Task {
         trials: mpsc::UnboundedSender<Trial>,
     ) -> Self {
         let (arrivals_sender, arrivals) = mpsc::channel(ARRIVALS);
-        let mut core = Client::new(config, seed(), Time(0));
-        expect_slow_replies(&mut core);
+        let core = Client::new(config, seed(), Time(0));
         Self {
             core,
             servers,

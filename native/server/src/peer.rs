@@ -48,7 +48,7 @@ pub(crate) use self::contact::Contact;
 pub use self::link::frame_limits;
 use self::question::{Answerer, Questions};
 pub(crate) use self::question::{NotAsked, Suspicion};
-use self::wire::compression::Compressor;
+use self::wire::compression::compress;
 pub(crate) use self::wire::credentials::{Channel, NONCE};
 use self::wire::held::Total;
 use self::wire::lane::{Lane, LaneKind};
@@ -239,14 +239,12 @@ impl Network for Shared {
 /// The driver's way to the other members.
 pub(crate) struct Links {
     peers: Peers,
-    compressor: Compressor,
 }
 
 impl Peers {
     pub(crate) fn transport(&self) -> Links {
         Links {
             peers: self.clone(),
-            compressor: Compressor::default(),
         }
     }
 }
@@ -262,7 +260,7 @@ impl Transport for Links {
             return false;
         }
         let plain = shared.encoded.encode(message);
-        let bytes = self.compressor.compress(message, plain);
+        let bytes = compress(message, plain);
         let queued = lane.push(Data::Binary, bytes, self.peers.queue_share());
         if !queued && let Some(node) = shared.lifecycle.node() {
             node.peer_lost(to);

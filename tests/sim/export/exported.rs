@@ -19,7 +19,7 @@ event 1114 at 1900000us
 restart 3
 heal
 event 1438 at 2400000us
-digest d777433f0fe5b882
+digest a54ebf134195f579
 "##;
 
 #[test]

@@ -12,7 +12,9 @@ use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::FailingRun;
 use otterkeeper_core::sim::Property;
 use otterkeeper_core::sim::swarm::{Profile, SeedOptions};
-use otterkeeper_sim::sim::swarm::internal::FaultPhaseKind::{Disaster, Fault, Upgrade, WorkerPool};
+use otterkeeper_sim::sim::swarm::internal::FaultPhaseKind::{
+    Disaster, Fault, OldData, Upgrade, WorkerPool,
+};
 use otterkeeper_sim::sim::swarm::internal::{
     Episode, Exhaustion, FaultPhaseKind, Lasting, Part, Workload, simulate_part,
 };
@@ -87,6 +89,7 @@ const IN_A_FAULT_PHASE: Hunts<FaultPhaseKind> = &[
     (Flaw::ShortLogStarts, Fault(Lasting::ShortLog), Property::ShortLogStopsStart),
     (Flaw::ClientSuspendsLate, Fault(Lasting::Mute), Property::OneHolder),
     (Flaw::RaisesLevelUnasked, Upgrade, Property::FeatureLevelSupported),
+    (Flaw::OldLevelKept, OldData, Property::FeatureLevelSupported),
     (Flaw::SessionsSurviveRestore, Disaster, Property::NoSessionOutlivesHistory),
     (Flaw::RestoreRepeatsZxids, Disaster, Property::NoSessionOutlivesHistory),
     (Flaw::ReplacesLiveMember, Disaster, Property::AutoJoinIsSafe),
@@ -126,13 +129,11 @@ const IN_A_LIFECYCLE: Hunts<Episode> = &[
     (Flaw::OpenConnectionsIgnored, Episode::Mirror, Property::OneHistory),
     (Flaw::TakesOverAlone, Episode::Mirror, Property::AdviceWorks),
     (Flaw::CopyNotResumed, Episode::Mirror, Property::AdviceWorks),
-    (Flaw::FoundingLevelForgotten, Episode::Founding, Property::FeatureLevelSupported),
     (Flaw::FoundsAtOnce, Episode::LostFounder(Span::from_ms(700)), Property::OneHistory),
     (Flaw::NeverYields, Episode::LostFounder(Span::from_ms(6_000)), Property::OneHistory),
     (Flaw::YieldsAtAnyAge, Episode::RetiredMachines, Property::MajorityCommits),
     (Flaw::SlowDiskNeverVotes, Episode::SlowDisk, Property::WantedServerJoins),
     (Flaw::ChangeHasDeadline, Episode::LongCopy, Property::WantedServerJoins),
-    (Flaw::LearnerBlocksChange, Episode::DistantLearner, Property::WantedServerJoins),
     (Flaw::RemovalDeferred, Episode::OverlappingChanges, Property::MajorityCommits),
     (Flaw::PromisesAssumedEqual, Episode::LeaderCutOff, Property::NoStaleReads),
     (Flaw::ReplacementTakenForOldCopy, Episode::ReplacementBesideLaggard, Property::NoHalt),
@@ -244,6 +245,7 @@ fn the_swarm_catches_the_bugs_without_a_story() {
 #[test]
 fn the_swarm_catches_many_bugs_that_have_a_story() {
     let mut left = Flaw::ALL.to_vec();
+    left.retain(|bug| !Flaw::RETIRED.contains(bug));
     left.retain(|bug| is_asked_for(*bug).unwrap_or(!must_catch(*bug) && !RARE.contains(bug)));
     if env::var_os("OTTERKEEPER_MUTANTS").is_some() {
         left.retain(|bug| hunt(*bug, |seed| catch_in_swarm(seed, *bug)).is_none());

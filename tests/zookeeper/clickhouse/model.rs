@@ -1,16 +1,12 @@
 //! The extended writes in the core, compared with the ordinary operations that they stand for.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
+use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::EXTENSIONS_LEVEL;
 use otterkeeper_core::members::Configuration;
-use otterkeeper_core::node::NodeInput;
-use otterkeeper_core::request::{
-    Acl, Batch, CreateMode, Error, NodeRequest, Op, Operation, Response,
-};
+use otterkeeper_core::request::{Acl, Batch, CreateMode, Error, Op, Operation, Response};
 use otterkeeper_core::wire;
-use otterkeeper_node::internal::test_cluster::TestCluster;
 use otterkeeper_node::service::command::{Applied, Change, LogCommand, Origin, WriteRequest};
 use otterkeeper_node::service::machine::Machine;
 use proptest::prelude::*;
@@ -276,19 +272,4 @@ fn one_transaction_removes_at_most_100_000_znodes() {
         [Some(Error::Ok), Some(Error::NotEmpty)]
     );
     assert_eq!(state.extended(vec![remove("/a", u32::MAX)]).0, [None]);
-}
-
-#[test]
-fn extended_writes_are_refused_until_the_feature_level_is_raised() {
-    let mut alone = TestCluster::founded_at(EXTENSIONS_LEVEL - 1, 1, |_| {});
-    alone.connect(0, ConnId(1), "");
-    let ask = |alone: &mut TestCluster| {
-        let request = NodeRequest::Write(Batch::One(ensure("/a", CreateMode::Persistent)));
-        alone.ask(0, ConnId(1), request).err()
-    };
-    assert_eq!(ask(&mut alone), Some(Error::Unimplemented));
-    let (tag, level) = (0, EXTENSIONS_LEVEL);
-    alone.tell(0, NodeInput::RaiseLevel { tag, level });
-    alone.settle();
-    assert_eq!([ask(&mut alone), ask(&mut alone)], [None, None]);
 }

@@ -15,7 +15,7 @@ macro_rules! bugs {
         }
 
         impl Flaw {
-            /// All bugs, in the order of declaration.
+            /// All bugs, in the order of declaration, including the [retired](Self::RETIRED) ones.
             pub const ALL: &'static [Self] = &[$(Self::$bug,)*];
 
             /// The name of this bug in scripts. It never changes.
@@ -297,14 +297,19 @@ bugs! {
     VerdictByName = "verdict-by-name",
     /// While reads wait for memory, readers are closed although their link is full.
     ClosesReadersOnFullLink = "closes-readers-on-full-link",
+    /// A leader leaves old data at its feature level until an operator raises it.
+    OldLevelKept = "old-level-kept",
 }
 
 impl Flaw {
+    /// The bugs of code that is gone. They have no effect, but traces and links still name them.
+    pub const RETIRED: &'static [Self] = &[Self::FoundingLevelForgotten, Self::LearnerBlocksChange];
+
     /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.
     #[inline]
     #[doc(hidden)]
     pub fn is(self, planted: Option<Self>) -> bool {
-        cfg!(feature = "planted") && planted == Some(self)
+        cfg!(any(test, feature = "planted")) && planted == Some(self)
     }
 }
 

@@ -13,9 +13,10 @@ use core::mem;
 
 use bytes::Bytes;
 
-use crate::base::id::{ConnId, Index, NodeId, SessionId};
+use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, NodeConfig};
+use crate::members::Configuration;
 use crate::node::{Admin, Node, NodeInput, NodeOutput, Records, SavePart, SnapshotImage};
 use crate::raft::message::{Message, Vote};
 use crate::request::{Connect, Error, NodeRequest, Request, Response};
@@ -45,7 +46,6 @@ pub struct TestCluster {
     pub isolated: Option<usize>,
     /// Whether a halt is added to `outputs`, instead of failing the test.
     pub may_halt: bool,
-    founding_level: u32,
     starts: u64,
     /// The append that was last encoded in this step.
     last_append: Option<((Index, usize, Index), Bytes)>,
@@ -56,27 +56,35 @@ pub struct TestCluster {
 impl TestCluster {
     /// A new cluster as shipped, apart from `change`. The first member leads.
     pub fn new(size: usize, change: impl FnMut(&mut NodeConfig)) -> Self {
-        Self::founded_at(FEATURE_LEVEL, size, change)
+        Self::on_stores(vec![MemoryStore::new(); size], change).with_leader()
     }
 
-    /// The same at another feature level.
-    pub fn founded_at(level: u32, size: usize, change: impl FnMut(&mut NodeConfig)) -> Self {
-        let mut cluster = Self::boot(level, vec![MemoryStore::new(); size], change);
+    /// Lets the first member win an election.
+    #[must_use]
+    pub fn with_leader(mut self) -> Self {
         let (tag, wish) = (0, Admin::Campaign);
-        cluster.tell(0, NodeInput::Admin { tag, wish });
-        let is_ready = |node: &Node| node.view().machine().initialised();
-        cluster.run_until(|cluster| cluster.nodes.iter().all(is_ready));
-        cluster.settle();
-        cluster.outputs.clear();
-        cluster
+        self.tell(0, NodeInput::Admin { tag, wish });
+        let is_ready =
+            |node: &Node| node.view().machine().initialised() && node.view().leader().is_some();
+        self.run_until(|cluster| cluster.nodes.iter().all(is_ready));
+        self.settle();
+        self.outputs.clear();
+        self
+    }
+
+    /// Nodes that have loaded an empty tree at this feature level, and have not had a step yet.
+    pub fn on_old_data(level: u32, size: usize, change: impl FnMut(&mut NodeConfig)) -> Self {
+        let members = Configuration::of_voters((0..size).map(id_of));
+        let last = LogId {
+            term: Term(1),
+            index: Index(1),
+        };
+        let image = SnapshotImage::of_empty_tree(members, level, 1_024, last, START);
+        Self::on_stores(vec![store_with(image); size], change)
     }
 
     /// Nodes that have loaded these stores, and have not had a step yet.
-    pub fn on_stores(stores: Vec<MemoryStore>, change: impl FnMut(&mut NodeConfig)) -> Self {
-        Self::boot(FEATURE_LEVEL, stores, change)
-    }
-
-    fn boot(level: u32, stores: Vec<MemoryStore>, mut change: impl FnMut(&mut NodeConfig)) -> Self {
+    pub fn on_stores(stores: Vec<MemoryStore>, mut change: impl FnMut(&mut NodeConfig)) -> Self {
         let ids: Vec<_> = (0..stores.len()).map(id_of).collect();
         let config = |&id| {
             let mut config = NodeConfig::new(id, ids.clone()).for_server();
@@ -92,7 +100,6 @@ impl TestCluster {
             outputs: Vec::new(),
             isolated: None,
             may_halt: false,
-            founding_level: level,
             starts: 0,
             last_append: None,
             spare: Vec::new(),
@@ -103,7 +110,7 @@ impl TestCluster {
 
     fn start(&mut self, member: usize) -> Node {
         self.inboxes[member].clear();
-        self.tell(member, NodeInput::FoundingLevel(self.founding_level));
+        self.tell(member, NodeInput::FoundingLevel(FEATURE_LEVEL));
         self.starts += 1;
         let mut entropy = [7; 32];
         entropy[..8].copy_from_slice(&self.starts.to_be_bytes());

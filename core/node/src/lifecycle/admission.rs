@@ -8,11 +8,8 @@ use super::record::{State, Uid};
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
 use crate::base::time::Time;
-use crate::config::FEATURE_LEVEL;
+use crate::config::{FEATURE_LEVEL, OLDEST_LEVEL};
 use crate::node::View;
-
-/// The feature level of releases that announce none.
-const UNANNOUNCED_LEVEL: u32 = 2;
 
 /// The process that already has a connection under a peer's ID.
 pub struct Connected {
@@ -93,8 +90,7 @@ impl Lifecycle {
             }
             let message = format!(
                 "member {from} has an empty data directory, so it has forgotten its votes and \
-                 entries: run `otterkeeper cluster replace {from}` (a server of version 0.1.1 or \
-                 earlier must run with --join for that)"
+                 entries: run `otterkeeper cluster replace {from}`"
             );
             return Err(Refusal {
                 message,
@@ -171,9 +167,17 @@ impl Lifecycle {
     }
 
     fn compare_levels(&self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), String> {
+        // A leader raises old data to that level without asking anyone.
+        if peer.supports < OLDEST_LEVEL {
+            let (from, own) = (peer.from, self.settings.id);
+            return Err(format!(
+                "member {own} needs feature level {OLDEST_LEVEL}, which the version of member \
+                 {from} does not support: upgrade member {from}"
+            ));
+        }
         let level = self.level(node).max(peer.level);
         let both = [
-            (peer.from, peer.supports.max(UNANNOUNCED_LEVEL)),
+            (peer.from, peer.supports),
             (self.settings.id, FEATURE_LEVEL),
         ];
         match both.into_iter().find(|(_, supports)| *supports < level) {

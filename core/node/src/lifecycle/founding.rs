@@ -10,7 +10,7 @@ use super::record::{Cluster, Founder, History, Origin, State};
 use super::{Lifecycle, Output};
 use crate::base::id::Index;
 use crate::base::time::Span;
-use crate::config::{FEATURE_LEVEL, Flaw, MEMORY_BUDGET_LEVEL};
+use crate::config::{FEATURE_LEVEL, Flaw};
 use crate::members::{Configuration, Member, MemberRole};
 
 /// The shortest discovery with `auto-join`, whose clusters outgrow their peer lists unattended.
@@ -83,7 +83,7 @@ impl Lifecycle {
             origin: Origin::Empty,
             founded_at: Some(self.now),
             level,
-            limits_memory: level >= MEMORY_BUDGET_LEVEL,
+            limits_memory: true,
             ..History::default()
         });
     }
@@ -229,12 +229,11 @@ impl Lifecycle {
     }
 }
 
-/// CI's mixed clusters have only the last release, which may support every feature level.
 #[cfg(test)]
 mod tests {
     use crate::base::id::NodeId;
     use crate::base::time::Time;
-    use crate::config::FEATURE_LEVEL;
+    use crate::config::{FEATURE_LEVEL, OLDEST_LEVEL};
     use crate::lifecycle::{Greeting, Input, Intent, Lifecycle, Settings};
 
     const NOW: Time = Time(0);
@@ -265,20 +264,34 @@ mod tests {
     }
 
     #[test]
-    fn an_older_founder_lowers_the_level_and_keeps_the_memory_budget_off() {
-        for (supports, limits_memory) in [(4, false), (FEATURE_LEVEL, true)] {
+    fn a_cluster_is_founded_at_the_level_of_its_oldest_founder_with_a_memory_budget() {
+        for supports in OLDEST_LEVEL..=FEATURE_LEVEL {
             let founder = founder_with(supports);
             let history = founder.record().history().expect("it has a cluster");
-            assert_eq!(history.level, supports);
-            assert_eq!(history.limits_memory, limits_memory);
+            assert_eq!((history.level, history.limits_memory), (supports, true));
         }
     }
 
     #[test]
-    fn a_peer_below_the_clusters_level_is_refused() {
-        let mut founder = founder_with(FEATURE_LEVEL);
-        let outcome = founder.admit(NOW, &greeting(FEATURE_LEVEL - 1), None, None);
-        let message = outcome.expect_err("it is too old").message;
-        assert!(message.ends_with("upgrade member 2"), "{message}");
+    fn a_peer_below_the_oldest_level_is_refused_with_or_without_a_cluster() {
+        for mut server in [empty_server(1), founder_with(FEATURE_LEVEL)] {
+            for supports in 0..OLDEST_LEVEL {
+                let outcome = server.admit(NOW, &greeting(supports), None, None);
+                let message = outcome.expect_err("it is too old").message;
+                assert!(message.ends_with("upgrade member 2"), "{message}");
+                assert_eq!(server.vet(&greeting(supports), None), Err(message));
+            }
+        }
+    }
+
+    #[test]
+    fn a_peer_above_this_versions_level_is_refused() {
+        let peer = Greeting {
+            level: FEATURE_LEVEL + 1,
+            ..greeting(FEATURE_LEVEL + 1)
+        };
+        let outcome = empty_server(1).admit(NOW, &peer, None, None);
+        let message = outcome.expect_err("it is too new").message;
+        assert!(message.ends_with("upgrade member 1"), "{message}");
     }
 }

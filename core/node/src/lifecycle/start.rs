@@ -184,9 +184,6 @@ impl Lifecycle {
         if self.forgotten() == self.settings.forget_old_copy {
             self.amend(Output::Store, |own| own.forgotten = None);
         }
-        if self.has_planted_bug(Flaw::FoundingLevelForgotten) {
-            self.amend(Output::Store, |own| own.level = 0);
-        }
         if self.record.history().is_some() {
             self.emit(Output::Boot);
         }

@@ -13,7 +13,7 @@ use super::greeting::{Greeting, NoReply};
 use super::import_rules::{AFTER_A_RERUN, Import, Position, Report, choose};
 use super::record::{Origin, State};
 use crate::base::id::NodeId;
-use crate::config::FEATURE_LEVEL;
+use crate::config::{FEATURE_LEVEL, OLDEST_LEVEL};
 use crate::node::View;
 
 const OTHER_VOTERS: &str = "it lists different voters: give all servers the newest server.N lines, \
@@ -151,6 +151,7 @@ impl Lifecycle {
         self.replies()
             .map(|it| it.supports)
             .fold(FEATURE_LEVEL, u32::min)
+            .max(OLDEST_LEVEL)
     }
 
     /// The import to remember on joining a member's cluster. The server stops if its own ZooKeeper

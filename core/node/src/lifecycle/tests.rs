@@ -74,6 +74,7 @@ fn member_of(id: Uid) -> Greeting {
         }),
         members: [(NodeId(1), "one:1".into())].into(),
         serves: true,
+        supports: crate::config::FEATURE_LEVEL,
         ..Greeting::default()
     }
 }

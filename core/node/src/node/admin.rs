@@ -8,7 +8,7 @@ use litemap::LiteMap;
 use super::clients::Clients;
 use super::io::NodeOutput;
 use super::replica::Replica;
-use crate::config::{Flaw, LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
+use crate::config::{Flaw, MAX_REQUEST_BYTES};
 use crate::members::Change;
 use crate::service::command::Mirror;
 
@@ -46,6 +46,7 @@ impl PendingAdmin {
         }
         self.wishes
             .retain(|ticket, _| self.changes.contains_key(ticket));
+        // The previous release may still lead at a level where a change ends as a whole.
         if !replica.machine.has_lasting_changes() {
             return;
         }
@@ -128,18 +129,16 @@ impl PendingAdmin {
     }
 }
 
-/// Why members at this feature level could not log the changes of a mirror, if that is so.
-pub(super) fn too_large(request: &Mirror, level: u32) -> Option<String> {
-    // Earlier versions need an entry to fit into a segment of 16 MiB.
-    let (limit_mib, remedy) = match level {
-        LONG_REQUEST_LEVEL.. => (MAX_REQUEST_BYTES as usize >> 20, "shrink it in ZooKeeper"),
-        _ => (15, "raise the feature level"),
-    };
+/// Why members could not log the changes of a mirror, if that is so.
+pub(super) fn too_large(request: &Mirror) -> Option<String> {
+    let limit_mib = MAX_REQUEST_BYTES as usize >> 20;
     request.changes.iter().find_map(|change| {
         let data = change.znode.as_ref().and_then(|znode| znode.data.as_ref());
         let (path, bytes) = (&change.path, data.map_or(0, |data| data.len()));
         (limit_mib << 20 < path.len() + bytes).then(|| {
-            format!("{path} has {bytes} bytes, and the limit is {limit_mib} MiB: {remedy}")
+            format!(
+                "{path} has {bytes} bytes, and the limit is {limit_mib} MiB: shrink it in ZooKeeper"
+            )
         })
     })
 }

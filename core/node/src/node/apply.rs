@@ -11,7 +11,7 @@ use super::io::{NodeOutput, Note};
 use super::replica::Replica;
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Span;
-use crate::config::{Flaw, LARGE_TREES_LEVEL};
+use crate::config::Flaw;
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
@@ -149,7 +149,7 @@ impl Node {
     /// If it returns true, the command must wait until the warning has been sent.
     fn announce(&mut self, index: Index, cost: u64) -> bool {
         let replica = &mut self.replica;
-        if index <= self.announced || replica.machine.features() < LARGE_TREES_LEVEL {
+        if index <= self.announced {
             return false;
         }
         self.announced = index;
@@ -167,12 +167,7 @@ impl Node {
     pub(super) fn apply(&mut self, index: Index, command: &LogCommand) {
         let replica = &mut self.replica;
         if let LogCommand::RaiseLevel { level } = *command {
-            let had_leases = replica.has_leases();
-            replica.machine.raise_level(level);
-            if replica.has_leases() && !had_leases {
-                self.clients.require_leases(replica);
-            }
-            return;
+            return replica.machine.raise_level(level);
         }
         if replica.config.has(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
             return;

@@ -42,7 +42,7 @@ use super::access::Identities;
 use super::io::NodeOutput;
 use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
-use crate::base::time::{Span, Time};
+use crate::base::time::Time;
 use crate::config::NodeConfig;
 use crate::node::cause::CloseCause;
 use crate::request::{Acl, Error, Identity, NodeRequest, Request, WatchCursor};
@@ -100,7 +100,7 @@ pub struct ConnView {
 }
 
 impl Clients {
-    pub(super) fn new(incarnation: u64, now: Time, retry: Span) -> Self {
+    pub(super) fn new(incarnation: u64, now: Time) -> Self {
         Self {
             incarnation,
             tickets: 0,
@@ -110,7 +110,7 @@ impl Clients {
             read_only: BTreeSet::new(),
             watches: Watches::new(),
             stale_watches: StaleWatches::default(),
-            commands: Commands::new(incarnation, retry),
+            commands: Commands::new(incarnation),
             held: HeldWrites::default(),
             confirmations: Confirmations::default(),
             keepalive: Keepalive::new(incarnation, now),
@@ -195,7 +195,7 @@ impl Clients {
                 if !client.lease.allows(replica.now) {
                     self.keepalive.hurry();
                 }
-                self.keepalive.touch(session, replica);
+                self.keepalive.touch(session);
                 if !self.limit_rate(conn, tag, &request, replica) {
                     self.attached_request(conn, (session, epoch), tag, request, replica);
                 }
@@ -289,7 +289,7 @@ impl Clients {
                 if !client.lease.allows(replica.now) {
                     self.keepalive.hurry();
                 }
-                self.keepalive.touch(session, replica);
+                self.keepalive.touch(session);
             }
             ConnState::ReadOnly { .. } if !full => {}
             _ => return self.close(conn, CloseCause::Refused, replica),
@@ -301,12 +301,12 @@ impl Clients {
     }
 
     /// Clients on these connections have read beside the steps, so their sessions are alive.
-    pub(super) fn touched(&mut self, conns: &[ConnId], replica: &mut Replica) {
+    pub(super) fn touched(&mut self, conns: &[ConnId]) {
         for conn in conns {
             if let Some(client) = self.conns.get(conn)
                 && let ConnState::Attached { session, .. } = client.state
             {
-                self.keepalive.touch(session, replica);
+                self.keepalive.touch(session);
             }
         }
     }
@@ -346,7 +346,7 @@ impl Clients {
         }
     }
 
-    /// Sends or proposes the commands that have not been sent yet, and tells the leader which sessions are alive.
+    /// Sends or proposes the commands that have not been sent yet.
     pub(super) fn flush(&mut self, replica: &mut Replica) {
         while let Some(question) = self.held.overdue(replica.now) {
             self.server_identified(question, None);
@@ -356,9 +356,6 @@ impl Clients {
             self.keepalive.is_led(replica.now);
         }
         self.commands.flush(leader, replica);
-        if let Some(leader) = leader.filter(|_| !replica.has_leases()) {
-            self.keepalive.report(leader, replica);
-        }
     }
 
     /// Starts the stream of commands to the leader again, because some of it may have been lost.

@@ -11,7 +11,7 @@ use super::outage::Outage;
 use super::snapshots::Trigger;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::time::Span;
-use crate::config::{END_SESSION_LEVEL, FEATURE_LEVEL, Flaw, SHORT_REQUEST_BYTES};
+use crate::config::{FEATURE_LEVEL, Flaw, OLDEST_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Effect;
 use crate::raft::message::Message as RaftMessage;
 use crate::service::command::{LogCommand, Origin};
@@ -49,7 +49,7 @@ impl Node {
             }
             NodeInput::Room { is_left } => self.clients.set_room(is_left),
             NodeInput::ClientGone { conn } => self.clients.gone(conn),
-            NodeInput::Touched { conns } => self.clients.touched(&conns, replica),
+            NodeInput::Touched { conns } => self.clients.touched(&conns),
             NodeInput::Written(id) => {
                 // A slow write extends no session: keepalives arrive while the disk is busy.
                 if replica.config.has(Flaw::SlowDiskForgiven)
@@ -71,7 +71,9 @@ impl Node {
             NodeInput::CallerGone { tag } => {
                 self.admin.caller_gone(tag, &mut self.clients, replica)
             }
-            NodeInput::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
+            NodeInput::FoundingLevel(level) => {
+                self.levels.founding = level.clamp(OLDEST_LEVEL, FEATURE_LEVEL);
+            }
             NodeInput::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             NodeInput::ZooKeeperClient(conn) => self.clients.mark_zookeeper_client(conn, replica),
@@ -112,8 +114,8 @@ impl Node {
                 replica.machine.tree.flaw = Some(flaw);
             }
             NodeInput::DeferRepliesFrom(bytes) => self.clients.defer_from(bytes),
-            // Members below the feature level of long requests may not know the message.
-            NodeInput::LongRequest if replica.request_bytes() <= SHORT_REQUEST_BYTES => {}
+            // A request that will be refused for its length stalls nobody.
+            NodeInput::LongRequest if replica.config.request_bytes <= SHORT_REQUEST_BYTES => {}
             NodeInput::LongRequest => {
                 let members = replica.raft.audience().into_iter();
                 for member in members.chain([replica.config.id]) {
@@ -153,6 +155,7 @@ impl Node {
             PeerMessage::Digest { index, digest } => {
                 self.consistency_check.receive(from, index, digest, replica);
             }
+            // Followers of the previous release send this until they apply a level with leases.
             PeerMessage::Touch { sessions } => {
                 if replica.raft.is_leader() {
                     sessions
@@ -213,7 +216,7 @@ impl Node {
             Admin::Mirror(_) if !replica.machine.is_mirror() => {
                 Err("this cluster is not mirroring a ZooKeeper ensemble".into())
             }
-            Admin::Mirror(request) => match too_large(&request, replica.machine.features()) {
+            Admin::Mirror(request) => match too_large(&request) {
                 Some(why) => Err(why),
                 None => {
                     self.queue_admin(tag, |origin| LogCommand::Mirror { origin, request });
@@ -229,11 +232,6 @@ impl Node {
     }
 
     fn end_session(&mut self, tag: u64, session: SessionId, at_once: bool) {
-        if self.replica.machine.features() < END_SESSION_LEVEL {
-            let result =
-                Err("this needs feature level 4: run `otterkeeper cluster raise-level`".into());
-            return self.replica.out.push(NodeOutput::Done { tag, result });
-        }
         self.queue_for_leader(tag, |origin| LogCommand::EndSession {
             origin,
             session,

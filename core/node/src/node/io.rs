@@ -19,7 +19,7 @@ use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;
 use crate::request::{Error, Identity, NodeRequest, Reply, Stat, WatchCursor, WatchEvent};
 use crate::service::command::{LogCommand, Mirror, Reconfigure};
-use crate::service::machine::{FIRST_LEVEL, Machine};
+use crate::service::machine::Machine;
 use crate::wire::message::PeerMessage;
 
 /// The content of the disk when a node starts. The server builds it from its log and snapshot, the simulator from its
@@ -46,12 +46,18 @@ pub struct SnapshotImage {
 }
 
 impl SnapshotImage {
-    /// The snapshot of a cluster with these members whose clients have no znodes.
+    /// The snapshot of a cluster with these members and this feature level, and no clients' znodes.
     #[must_use]
-    pub fn of_empty_tree(members: Configuration, max_depth: u32, last: LogId, stamp: Time) -> Self {
+    pub fn of_empty_tree(
+        members: Configuration,
+        level: u32,
+        max_depth: u32,
+        last: LogId,
+        stamp: Time,
+    ) -> Self {
         let init = LogCommand::Init {
             secret: [1; 32],
-            features: FIRST_LEVEL,
+            features: level,
             max_depth,
             members: members.clone(),
         };
@@ -157,7 +163,8 @@ pub enum NodeInput {
         is_left: bool,
     },
     /// The feature level that all founding members support, in case this node becomes the first
-    /// leader. Without this input a new cluster starts at level 1.
+    /// leader. A new cluster starts at [`OLDEST_LEVEL`](crate::config::OLDEST_LEVEL) or above, also
+    /// without this input.
     FoundingLevel(u32),
     /// An operator asks the leader to raise the feature level. It ends with `NodeOutput::Done`.
     RaiseLevel {

@@ -27,6 +27,8 @@ pub enum Outage {
     Yielded,
     /// The member runs on an old copy of its data directory.
     OldCopy,
+    /// The cluster's feature level has no session leases, and its leader has not raised it.
+    OldLevel,
 }
 
 impl Outage {
@@ -37,6 +39,7 @@ impl Outage {
             | Self::Unconfirmed
             | Self::Provisional
             | Self::OldCopy
+            | Self::OldLevel
             | Self::Yielded => CloseReason::Leaderless,
             Self::DiskStalled | Self::Behind => CloseReason::Behind,
             Self::Snapshot => CloseReason::SnapshotInstalled,
@@ -52,6 +55,9 @@ impl fmt::Display for Outage {
             Self::Snapshot => "this member is receiving a snapshot",
             Self::Yielded => "this cluster has yielded to an older one",
             Self::OldCopy => "its data directory is an old copy",
+            Self::OldLevel => {
+                "the cluster's feature level is too old for exclusive locks: run `otterkeeper cluster raise-level`"
+            }
             Self::NoLeader => "no leader is known",
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader is not confirming this member's keepalives",

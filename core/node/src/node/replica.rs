@@ -19,7 +19,7 @@ use super::io::{NodeOutput, Note};
 use super::outage::Outage;
 use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use crate::base::time::Time;
-use crate::config::{Flaw, LEASE_LEVEL, NodeConfig, SHORT_REQUEST_BYTES};
+use crate::config::{Flaw, LEASE_LEVEL, NodeConfig, OLDEST_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Raft;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Payload, SnapshotMeta};
@@ -89,15 +89,19 @@ impl Replica {
             && !matches!(self.barred, Some(Outage::Yielded | Outage::OldCopy))
     }
 
-    /// Whether this node needs a lease to send anything to a session.
-    // See docs/design-rules.md#session-leases.
-    pub(super) fn has_leases(&self) -> bool {
-        LEASE_LEVEL <= self.machine.features() && !self.config.has(Flaw::ServesWithoutLease)
+    /// Whether the state is old data, whose feature level a leader must raise.
+    // See docs/design-rules.md#feature-levels.
+    pub(super) fn awaits_oldest_level(&self) -> bool {
+        self.is_below(OLDEST_LEVEL) && !self.config.has(Flaw::OldLevelKept)
     }
 
-    /// The limit on a client's request.
-    pub(super) fn request_bytes(&self) -> u32 {
-        self.config.request_bytes_at(self.machine.features())
+    /// Whether a leader of the previous release would expire sessions without regard to leases.
+    pub(super) fn predates_leases(&self) -> bool {
+        self.is_below(LEASE_LEVEL)
+    }
+
+    fn is_below(&self, level: u32) -> bool {
+        self.machine.initialised() && self.machine.features() < level
     }
 
     /// The limit on what this node assembles itself: the leader's own commands, and a page of a list.

@@ -20,7 +20,7 @@ use bytes::Bytes;
 use super::*;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::time::Span;
-use crate::internal::test_cluster::{TestCluster, new_session, store_with};
+use crate::internal::test_cluster::{START, TestCluster, new_session, store_with};
 use crate::request::{
     Acl, Connect, CreateMode, Error, Op, Password, Read, ReadKind, Reply, Response, WatchEvent,
 };
@@ -63,6 +63,12 @@ impl DerefMut for Alone {
     }
 }
 
+/// A cluster that stays at an old feature level, as it does while the previous release leads it.
+fn kept_at(level: u32, size: usize) -> TestCluster {
+    let keep = |config: &mut NodeConfig| config.planted = Some(Flaw::OldLevelKept);
+    TestCluster::on_old_data(level, size, keep).with_leader()
+}
+
 impl Alone {
     /// A member that leads.
     pub(super) fn new() -> Self {
@@ -70,12 +76,12 @@ impl Alone {
     }
 
     pub(super) fn with(change: impl FnMut(&mut NodeConfig)) -> Self {
-        Self::founded_at(FEATURE_LEVEL, change)
+        Self::of(TestCluster::new(1, change))
     }
 
-    pub(super) fn founded_at(level: u32, change: impl FnMut(&mut NodeConfig)) -> Self {
+    pub(super) fn of(cluster: TestCluster) -> Self {
         let mut alone = Self {
-            cluster: TestCluster::founded_at(level, 1, change),
+            cluster,
             heard: Vec::new(),
             asked: Vec::new(),
             tag: 0,

@@ -41,19 +41,14 @@ struct Ended {
 impl Transfers {
     pub(super) fn ended(&mut self, to: NodeId, end: TransferEnd, replica: &mut Replica) {
         let attempt = replica.raft.last_attempt;
-        let (took, obstacle) = if replica.config.waits_for_slow_disks {
-            (attempt.took, attempt.obstacle)
-        } else {
-            (replica.config.election_max(), None)
-        };
         let transfer = Ended {
             tag: self.tag.take(),
             to,
             at: replica.now,
-            took,
-            obstacle,
+            took: attempt.took,
+            obstacle: attempt.obstacle,
         };
-        if end == TransferEnd::TimedOut && replica.raft.transfer_may_succeed() {
+        if end == TransferEnd::TimedOut && attempt.may_succeed {
             self.late.push(transfer);
         } else {
             self.report(&transfer, end, replica);

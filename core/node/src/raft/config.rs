@@ -27,8 +27,6 @@ pub(super) struct RaftConfig {
     pub(super) retry: Span,
     pub(super) disk_stall_limit: Span,
     pub(super) stall_limit_max: Span,
-    pub(super) waits_for_slow_disks: bool,
-    pub(super) prefers_near_successor: bool,
 
     // Reads and clocks.
     pub(super) lease_reads: bool,
@@ -48,7 +46,6 @@ pub(super) struct RaftConfig {
     pub(super) withheld_bytes: u64,
 
     // Changes of the members.
-    pub(super) catch_up_rounds: u32,
     pub(super) farewell: Span,
 
     // Simulation.
@@ -72,8 +69,6 @@ impl RaftConfig {
             retry: config.retry,
             disk_stall_limit: config.disk_stall_limit,
             stall_limit_max: config.stall_limit_max(),
-            waits_for_slow_disks: config.waits_for_slow_disks,
-            prefers_near_successor: config.prefers_near_successor,
             lease_reads: config.lease_reads,
             clock_drift_per_mille: config.clock_drift_per_mille,
             stamp_ahead_limit: config.stamp_ahead_limit,
@@ -87,7 +82,6 @@ impl RaftConfig {
             uncommitted_bytes: config.uncommitted_bytes,
             unapplied_bytes: config.unapplied_bytes,
             withheld_bytes: config.withheld_bytes,
-            catch_up_rounds: config.catch_up_rounds,
             farewell: config.farewell,
             notes: config.notes,
             lean: config.lean,

@@ -174,7 +174,8 @@ impl Raft {
         }
         let is_unfinished =
             self.commit < self.membership.index() || self.configuration().is_joint();
-        if is_unfinished || self.postpones_changes() {
+        // Like any entry, a change could cost the target of a transfer its election.
+        if is_unfinished || self.refuses_for_transfer() {
             return Err(Unready::UnderWay);
         }
         let configuration = match step {
@@ -207,30 +208,10 @@ impl Raft {
             return learner == self.config.id;
         };
         let peer = leadership.peers.iter().find(|peer| peer.id == learner);
-        if self.promotes_slow_learners && !self.config.has_planted_bug(Flaw::SlowDiskNeverVotes) {
-            peer.is_some_and(|peer| peer.keeps_pace(self.now))
-        } else {
-            peer.is_some_and(|peer| peer.has_caught_up())
+        if self.config.has_planted_bug(Flaw::SlowDiskNeverVotes) {
+            return peer.is_some_and(|peer| peer.has_caught_up());
         }
-    }
-
-    /// A learner that has not caught up in `NodeConfig::catch_up_rounds` rounds.
-    #[must_use]
-    pub fn too_slow(&self) -> Option<NodeId> {
-        self.too_slow_among(|_| true)
-    }
-
-    /// Like [`Self::too_slow`], but considers only the learners that `counts` selects.
-    pub(crate) fn too_slow_among(&self, counts: impl Fn(NodeId) -> bool) -> Option<NodeId> {
-        let State::Leader(leadership) = &self.state else {
-            return None;
-        };
-        let limit = self.config.catch_up_rounds;
-        let slow = leadership
-            .peers
-            .iter()
-            .find(|peer| counts(peer.id) && peer.is_too_slow(limit));
-        slow.map(|peer| peer.id)
+        peer.is_some_and(|peer| peer.keeps_pace(self.now))
     }
 
     /// Whether a majority of these voters has answered this leader lately.
@@ -407,7 +388,7 @@ impl Raft {
     /// the phase may be gone.
     pub(super) fn finish_joint_phase(&mut self, out: &mut Vec<Effect>) {
         let configuration = self.membership.configuration();
-        if !self.is_leader() || !configuration.is_joint() || self.postpones_changes() {
+        if !self.is_leader() || !configuration.is_joint() || self.refuses_for_transfer() {
             return;
         }
         // Until the joint configuration is committed, the old set may still decide alone (paper,

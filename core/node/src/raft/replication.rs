@@ -282,12 +282,7 @@ impl Raft {
         }
         let begins = peer.acknowledged(matched, reachable, self.now);
         // On a slow disk, the link may still break long after the entries were sent.
-        let reached = if self.config.waits_for_slow_disks {
-            peer.matched
-        } else {
-            peer.next.prev()
-        };
-        if self.commit <= reached {
+        if peer.matched >= self.commit {
             peer.resumes_after = None;
         }
         peer.advance_catch_up(last, self.config.election_min, self.now);

@@ -120,13 +120,13 @@ pub enum LogCommand {
         /// The changes.
         request: Mirror,
     },
-    /// Raises the cluster's feature level. The leader proposes it once every member has reported that it supports it.
+    /// Raises the cluster's feature level. Only the leader proposes it.
     #[serde(skip)]
     RaiseLevel {
         /// The new level.
         level: u32,
     },
-    /// Like `Write`, for a request that may contain any operation. It needs feature level 3.
+    /// Like `Write`, for a request that may contain any operation.
     #[serde(skip)]
     ExtendedWrite {
         /// The session.
@@ -141,7 +141,7 @@ pub enum LogCommand {
         operations: Batch<Operation>,
     },
     /// Revokes a session for an administrator. The command
-    /// runs once for each origin, and needs feature level 4.
+    /// runs once for each origin.
     // See docs/design-rules.md#session-leases.
     #[serde(skip)]
     EndSession {

@@ -45,7 +45,7 @@ pub use imported::ImportedSession;
 pub use members::{Members, Pending};
 use transaction::Transaction;
 
-/// The feature level that every version supports.
+/// The feature level of data that no entry has raised.
 pub(crate) const FIRST_LEVEL: u32 = 1;
 /// Estimated bytes of a listed child beside its name and data.
 const LISTED: u64 = 80;
@@ -246,7 +246,7 @@ impl Machine {
             constants.secret = secret;
         }
         self.revoke_imported_passwords();
-        // The marks are redundant now, and the new cluster's feature level may not allow them.
+        // The marks are redundant now.
         self.sessions.clear_revoked();
     }
 

@@ -31,30 +31,14 @@ enum StoredStep {
     Call(NodeId, Time, Vec<StoredInput>, Option<u64>),
 }
 
-/// A trace as a file, in the oldest version that can hold it.
+/// A trace as a file.
 #[must_use]
 pub fn encode_calls(trace: &CallTrace) -> Vec<u8> {
-    let steps = store(trace);
-    let version = if uses::<Version4>(trace) {
-        4
-    } else if uses::<Version3>(trace) {
-        3
-    } else if uses::<Version2>(trace) || steps.iter().any(StoredStep::needs_version_2) {
-        2
-    } else {
-        1
-    };
-    let mut out = Vec::from([version]);
-    append(&steps, &mut out);
-    if version >= 2 {
-        append(&settings::<Version2>(trace), &mut out);
-    }
-    if version >= 3 {
-        append(&settings::<Version3>(trace), &mut out);
-    }
-    if version >= 4 {
-        append(&settings::<Version4>(trace), &mut out);
-    }
+    let mut out = Vec::from([TRACE.version]);
+    append(&store(trace), &mut out);
+    append(&settings::<Version2>(trace), &mut out);
+    append(&settings::<Version3>(trace), &mut out);
+    append(&settings::<Version4>(trace), &mut out);
     out
 }
 
@@ -136,10 +120,6 @@ impl StoredStep {
             }
         })
     }
-
-    fn needs_version_2(&self) -> bool {
-        matches!(self, Self::Call(_, _, inputs, _) if inputs.iter().any(StoredInput::needs_version_2))
-    }
 }
 
 /// One group of settings for each boot.
@@ -149,13 +129,6 @@ fn settings<G: Group>(trace: &CallTrace) -> Vec<G> {
         TraceStep::Call { .. } => None,
     };
     trace.steps.iter().filter_map(group).collect()
-}
-
-/// Whether leaving out this group would lose a setting.
-fn uses<G: Group + Default>(trace: &CallTrace) -> bool {
-    settings::<G>(trace)
-        .iter()
-        .any(|group| *group != G::default())
 }
 
 /// Gives each boot its group of settings: from the file if it is stored there, or else the default.
@@ -191,7 +164,7 @@ mod tests {
     use alloc::vec;
 
     #[test]
-    fn a_trace_has_the_oldest_version_that_can_hold_it() {
+    fn a_trace_is_read_back_whole_or_refused() {
         let trace = |input| CallTrace {
             steps: vec![TraceStep::Call {
                 node: NodeId(1),
@@ -205,9 +178,9 @@ mod tests {
             question: 1,
             replica: None,
         });
-        for (trace, version) in [(old, 1), (new, 2)] {
+        for trace in [old, new] {
             let bytes = encode_calls(&trace);
-            assert_eq!(bytes[0], version);
+            assert_eq!(bytes[0], 4);
             assert_eq!(decode_calls(&bytes), Ok(trace));
         }
         for unknown in [0, TRACE.version + 1] {
@@ -232,13 +205,12 @@ mod tests {
             now: Time(1),
         };
         let mut trace = CallTrace { steps: vec![boot] };
-        for (lean, grace, version) in [(false, 0, 2), (true, 0, 3), (false, 5, 4)] {
+        for (lean, grace) in [(false, 0), (true, 0), (false, 5)] {
             if let TraceStep::Boot { config, .. } = &mut trace.steps[0] {
                 config.lean = lean;
                 config.outage_grace = Span(grace);
             }
             let bytes = encode_calls(&trace);
-            assert_eq!(bytes[0], version);
             assert_eq!(decode_calls(&bytes).as_ref(), Ok(&trace));
             for end in 1..bytes.len() {
                 assert_eq!(decode_calls(&bytes[..end]), Err(WireError::Malformed));

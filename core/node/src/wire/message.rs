@@ -28,7 +28,8 @@ pub enum PeerMessage {
         /// The encoded commands.
         commands: Vec<Bytes>,
     },
-    /// Sessions whose clients a follower has heard from.
+    /// Sessions whose clients a follower has heard from. Only the previous release sends it, below
+    /// feature level 3.
     Touch {
         /// The sessions in ascending order.
         sessions: Vec<SessionId>,

@@ -17,7 +17,6 @@ use super::codec::append;
 use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::base::map::Key;
-use crate::config::LARGE_TREES_LEVEL;
 use crate::request::Acl;
 use crate::service::command::Origin;
 use crate::service::machine::{Constants, Machine, Members, Retired};
@@ -240,19 +239,6 @@ pub fn check(parts: impl Iterator<Item = Bytes>) -> Result<Counts, WireError> {
 pub struct Counts {
     pub znodes: u64,
     pub sessions: u64,
-}
-
-/// Whether the feature level allows the snapshot with this first part to be stored compressed.
-#[doc(hidden)]
-#[must_use]
-pub fn may_compress(first_part: &[u8]) -> bool {
-    let [_version, TOTALS, rest @ ..] = first_part else {
-        return false;
-    };
-    let constants = take::<Totals>(rest)
-        .ok()
-        .and_then(|(totals, _)| totals.constants);
-    constants.is_some_and(|it| it.features >= LARGE_TREES_LEVEL)
 }
 
 impl Rebuild {

@@ -112,9 +112,8 @@ impl Client {
         out: &mut Vec<Output>,
     ) {
         self.last_tag += 1;
-        self.asked = now;
         let (link, mut tag) = (self.link, self.last_tag);
-        if purpose == Purpose::Ping && self.expects_slow_replies {
+        if purpose == Purpose::Ping {
             (tag, self.pinged) = (EARLY_PING, now);
         }
         let call = match purpose {

@@ -48,12 +48,7 @@ impl Client {
 
     pub(super) fn pings(&self) -> Time {
         // A request that waits behind a slow one is no substitute for a ping.
-        let last = if self.expects_slow_replies {
-            self.pinged
-        } else {
-            self.asked
-        };
-        last + Span(self.timeout.0 / 4)
+        self.pinged + Span(self.timeout.0 / 4)
     }
 
     /// When the client retries the one-shot watches that the server refused to restore. Dropping
@@ -203,7 +198,7 @@ impl Client {
         self.sure_until = self.sure_until.max(sent + trusted);
         self.pinged = self.pinged.max(sent);
         // A reply that took longer than its proof lasts must not resume a lock, however briefly.
-        let is_stale = self.expects_slow_replies && self.sure_until <= now;
+        let is_stale = self.sure_until <= now;
         if !is_stale && core::mem::take(&mut self.is_unsure) {
             let session = self.session;
             self.tell(Event::Sure { session }, out);

@@ -15,12 +15,6 @@ use crate::request::{Reply, Request, Response};
 /// application calls has an ordinary tag, so it keeps its place.
 pub const EARLY_PING: u64 = 0;
 
-/// Makes the client follow the rules of this module. They also suit a server that ignores them.
-/// They are optional because recorded simulations must replay as they ran.
-pub const fn expect_slow_replies(client: &mut Client) {
-    client.expects_slow_replies = true;
-}
-
 /// Sends a ping now, if the session is attached.
 pub fn ping(client: &mut Client, now: Time, out: &mut Vec<Output>) {
     if client.is_attached() {

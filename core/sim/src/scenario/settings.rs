@@ -8,6 +8,14 @@ use super::parse::{number, span};
 use crate::base::time::Span;
 use crate::config::NodeConfig;
 
+/// Settings that old scripts and links name, and that have no effect.
+pub(super) const IGNORED: &[&str] = &[
+    "catch-up-rounds",
+    "near-successor",
+    "slow-disks",
+    "slow-replies",
+];
+
 /// A setting's field.
 pub(super) enum Field<'a> {
     Count(&'a mut u32),
@@ -37,16 +45,6 @@ impl Field<'_> {
     }
 }
 
-/// Applies `settings server`. Rules that servers gained after these words were released need words
-/// of their own, so that older scripts and links replay as they did.
-pub(super) fn server(node: NodeConfig) -> NodeConfig {
-    let mut server = node.clone().for_server();
-    server.outage_grace = node.outage_grace;
-    server.waits_for_slow_disks = node.waits_for_slow_disks;
-    server.prefers_near_successor = node.prefers_near_successor;
-    server
-}
-
 /// The settings by their names in scripts.
 pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static str, Field<'_>)> {
     use Field::{Count, Number, Switch, Time};
@@ -69,13 +67,10 @@ pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static st
         ("reserve-wait", Time(&mut node.reserve_wait)),
         ("leaderless", Time(&mut node.leaderless_limit)),
         ("outage-grace", Time(&mut node.outage_grace)),
-        ("slow-disks", Switch(&mut node.waits_for_slow_disks)),
-        ("near-successor", Switch(&mut node.prefers_near_successor)),
         ("retry", Time(&mut node.retry)),
         ("change-limit", Time(&mut node.change_limit)),
         ("farewell", Time(&mut node.farewell)),
         ("apply-later-from", Count(&mut node.apply_later_from)),
-        ("catch-up-rounds", Count(&mut node.catch_up_rounds)),
         ("forward-streams", Count(&mut node.forward_streams)),
         ("waiting-reads", Count(&mut node.waiting_reads)),
         ("requests", Count(&mut node.requests_per_connection)),

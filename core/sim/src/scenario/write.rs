@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use super::settings::{fields, server};
+use super::settings::fields;
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::recipe::RecipeCommand;
@@ -27,7 +27,7 @@ pub fn settings_line(config: &SimSettings, seed: u64) -> String {
     if config.has_server_options() {
         text += " settings server";
         (usual.node.election_min, usual.node.election_spread) = (min, spread);
-        usual.node = server(usual.node);
+        usual.node = usual.node.for_server();
     }
     for ((name, value), (_, usual)) in numbers(config).into_iter().zip(numbers(&usual)) {
         if value != usual {
@@ -53,9 +53,6 @@ pub fn settings_line(config: &SimSettings, seed: u64) -> String {
     }
     if config.mishaps {
         text += " mishaps on";
-    }
-    if config.slow_replies {
-        text += " slow-replies on";
     }
     if let Some(bug) = config.planted {
         let _ = write!(text, " planted {}", bug.name());

@@ -57,7 +57,6 @@ mod tests {
         let run = |sim: &mut Sim, ms| sim.run_until(sim.now() + Span::from_ms(ms), u64::MAX);
         let mut sim = Sim::launch(SimSettings::new(3), seed);
         run(&mut sim, 3_000);
-        sim.raise_level();
         let leader = sim.leader().unwrap();
         let follower = NodeId(leader.0 % 3 + 1);
         for (library, home) in [(Library::Java, follower), (Library::Kazoo, leader)] {

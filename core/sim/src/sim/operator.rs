@@ -5,18 +5,16 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::verify::check::Checker;
+use super::verify::monitor::serves;
 use super::verify::oracle::Oracle;
 use super::world::disk::Disk;
 use super::{Property, Sim, SimAction, SimSettings};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
-use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::config::{FEATURE_LEVEL, Flaw, LEASE_LEVEL};
 use crate::members::MemberRole;
 use crate::node::{Inheritance, NodeInput, SnapshotImage};
 use crate::wire::message::PeerMessage;
-
-/// The feature level that version 0.1.1 supports.
-pub(crate) const OLD_LEVEL: u32 = 2;
 
 impl Sim {
     /// Plants a flaw in every member, now and after each restart, and in new clients. It has no effect without the feature `planted`.
@@ -89,12 +87,17 @@ impl Sim {
         ignores
     }
 
-    /// Checks that a member's cluster has not risen above the level of any of its members.
+    /// Checks that a member's cluster has not risen above the level of any of its members, and that
+    /// the member serves no session at a level without leases.
     pub(crate) fn judge_level(&mut self, id: NodeId) {
         let Some(view) = self.node(id) else {
             return;
         };
         let level = view.machine().features();
+        if (1..LEASE_LEVEL).contains(&level) && serves(view) {
+            let text = format!("member {id} serves at feature level {level}");
+            return self.breach(Property::OneHolder, text);
+        }
         let is_below = |id| self.member(id).is_some_and(|it| it.level < level);
         let mut members = view.configuration().members().iter();
         if let Some(old) = members.find(|member| is_below(member.id)) {

@@ -8,9 +8,6 @@ use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
 
-/// The feature level of scripts and links that name none.
-const UNNAMED_LEVEL: u32 = 3;
-
 /// All that a run starts from, beside its seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -22,7 +19,8 @@ pub struct SimSettings {
     pub voters: Option<u8>,
     /// The settings of every node. The simulator fills in `id`, `members` and `planted`.
     pub node: NodeConfig,
-    /// The feature level at which the cluster is founded. One with `begins_after` starts at 1.
+    /// The feature level of the data with `begins_after`. Without it, the cluster is founded at this
+    /// level, but never below [`OLDEST_LEVEL`](crate::config::OLDEST_LEVEL).
     pub level: u32,
     /// The state of every link at the start.
     pub link: LinkProfile,
@@ -52,20 +50,15 @@ pub struct SimSettings {
     pub(crate) shares: Vec<u64>,
     /// Whether disks fill up, and files and snapshots get damaged, until `SimAction::Faults(false)`.
     pub(crate) mishaps: bool,
-    /// Whether clients follow the rules for slow replies, as ours do since 0.1.6. Older scenarios
-    /// replay without them.
-    pub(crate) slow_replies: bool,
 }
 
 impl SimSettings {
-    /// A calm cluster as a new real one runs: with a server's settings, at the newest feature
-    /// level.
+    /// A calm cluster as a new real one runs: with a server's settings.
     #[must_use]
     pub fn as_shipped(nodes: u8) -> Self {
         let paper = Self::new(nodes);
         Self {
             node: paper.node.for_server(),
-            level: FEATURE_LEVEL,
             ..paper
         }
     }
@@ -84,8 +77,8 @@ impl SimSettings {
         options(&self.node) == options(&self.node.clone().for_server())
     }
 
-    /// A calm cluster for teaching: Raft as the paper has it, without a server's optimisations, at
-    /// feature level 3. Checks and log are on, and there are no clients.
+    /// A calm cluster for teaching: Raft as the paper has it, without a server's optimisations.
+    /// Checks and log are on, and there are no clients.
     #[must_use]
     pub fn new(nodes: u8) -> Self {
         let nodes = nodes.clamp(1, 9);
@@ -95,7 +88,7 @@ impl SimSettings {
             nodes,
             voters: None,
             node,
-            level: UNNAMED_LEVEL,
+            level: FEATURE_LEVEL,
             link: LinkProfile::new(5, 15),
             client_link: LinkProfile::new(1, 2),
             disk: DiskProfile {
@@ -113,7 +106,6 @@ impl SimSettings {
             record: false,
             shares: Vec::new(),
             mishaps: false,
-            slow_replies: false,
         }
     }
 }

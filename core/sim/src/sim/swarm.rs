@@ -42,12 +42,11 @@ use self::lifecycle::{Episode, simulate_episode};
 use self::reached::count;
 use self::targeted_faults::TargetedFaults;
 use super::hash::mix;
-use super::operator::OLD_LEVEL;
 use super::{ClientId, HardPaths, Sim, SimAction, SimEvent};
-use crate::base::id::Index;
+
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::config::{FEATURE_LEVEL, Flaw, OLDEST_LEVEL};
 use crate::trace::CallTrace;
 
 /// The fewest events of a safety phase.
@@ -79,8 +78,6 @@ pub struct SeedOptions {
     pub record: bool,
     /// How many of the last events are kept for a failure.
     pub last: usize,
-    /// Whether the cluster may have settings that the deprecated `Config` cannot express.
-    pub(crate) has_later_settings: bool,
 }
 
 impl Default for SeedOptions {
@@ -94,7 +91,6 @@ impl Default for SeedOptions {
             checks: true,
             record: false,
             last: 500,
-            has_later_settings: true,
         }
     }
 }
@@ -179,12 +175,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         sim.plant(flaw);
     }
     let mut rng = Rng::stream(seed, 16);
-    let is_restored = sim.settings().begins_after != Index(0);
-    let level = if is_restored {
-        OLD_LEVEL
-    } else {
-        sim.settings().level
-    };
+    let level = sim.settings().level.max(OLDEST_LEVEL);
     let upgrades = level < FEATURE_LEVEL && rng.chance(600);
     if upgrades && mix_versions(&mut sim, level, &mut rng) {
         plan += ", mixed versions";

@@ -74,6 +74,9 @@ pub(crate) fn of_close(cause: CloseCause) -> Option<&'static str> {
             Some("this server's cluster has yielded to an older one")
         }
         CloseCause::Outage(Outage::OldCopy) => Some("this server runs on an old copy of its data"),
+        CloseCause::Outage(Outage::OldLevel) => Some(
+            "this server serves clients once the feature level is raised: run `otterkeeper cluster raise-level`",
+        ),
         CloseCause::Mirror => Some(MIRROR),
         _ => None,
     }

@@ -206,13 +206,8 @@ fn answered(client: &mut Client, now: &OnceCell<Instant>) -> Option<(Waiting, Du
 
 /// The limit that a refused write has exceeded.
 pub(super) fn too_long(node: &Node) -> String {
-    let (config, level) = (node.view().settings(), node.view().machine().features());
-    let limit = config.request_bytes_at(level);
-    if limit < config.request_bytes {
-        format!(
-            "longer than {limit} bytes, the most that --request-bytes permits until the feature level is raised"
-        )
-    } else if SHORT_REQUEST_BYTES < limit {
+    let limit = node.view().settings().request_limit();
+    if limit > SHORT_REQUEST_BYTES {
         format!(
             "longer than {limit} bytes, or than {SHORT_REQUEST_BYTES} without its data, the most that --request-bytes permits"
         )

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use otterkeeper_protocol::base::rng::Rng;
 use otterkeeper_protocol::base::time::Time;
-use otterkeeper_protocol::client::internal::{Assembler, expect_slow_replies, part_arrived, ping};
+use otterkeeper_protocol::client::internal::{Assembler, part_arrived, ping};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Routes, Verdict};
 use otterkeeper_protocol::recipe::{Out, Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
@@ -76,8 +76,7 @@ impl Engine {
             ..ClientConfig::new(servers)
         };
         let acl: Option<Vec<Acl>> = from_value(acl)?;
-        let mut client = Client::new(config, seed, Time(0));
-        expect_slow_replies(&mut client);
+        let client = Client::new(config, seed, Time(0));
         Ok(Self {
             client,
             refreshed: Time(0),

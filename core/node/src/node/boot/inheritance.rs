@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
-use crate::config::{FEATURE_LEVEL, Flaw, IMPORTED_SESSIONS_LEVEL, NodeConfig};
+use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig, OLDEST_LEVEL};
 use crate::members::{Configuration, Member};
 use crate::node::{Boot, BootError, Node};
 use crate::raft::message::SnapshotMeta;
@@ -51,11 +51,11 @@ impl Inheritance {
         Self { sessions, ..self }
     }
 
-    /// Raises the state only to this feature level, so that members of an older release can join.
+    /// Raises the state only to this feature level, so that members of the previous release can join.
     #[must_use]
     pub fn at_level(self, level: u32) -> Self {
         Self {
-            level: level.clamp(IMPORTED_SESSIONS_LEVEL, FEATURE_LEVEL),
+            level: level.clamp(OLDEST_LEVEL, FEATURE_LEVEL),
             ..self
         }
     }

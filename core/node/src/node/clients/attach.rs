@@ -8,6 +8,7 @@ use super::read_only::{serves_readers, why_no_writes};
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::Span;
 use crate::node::cause::CloseCause;
+use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::request::{Connect, Response};
 use crate::service::command::{LogCommand, Origin};
@@ -49,7 +50,7 @@ impl Clients {
                 .machine
                 .is_password(connect.session, &connect.password)
             {
-                self.keepalive.touch(connect.session, replica);
+                self.keepalive.touch(connect.session);
             }
             LogCommand::Attach {
                 origin,
@@ -81,20 +82,26 @@ impl Clients {
         if let Some(old) = self.serving.remove(&session) {
             self.close(old, CloseCause::Moved, replica);
         }
+        // The client connected before this member knew the level.
+        if let Some(conn) = here
+            && replica.predates_leases()
+        {
+            return self.close(conn, CloseCause::Outage(Outage::OldLevel), replica);
+        }
         if let Some(conn) = here
             && let Some(client) = self.conns.get_mut(&conn)
             && let ConnState::Attaching { tag } = client.state
         {
             client.state = ConnState::Attached { session, epoch };
             self.serving.insert(session, conn);
-            if let Response::Connected { timeout_ms, .. } = response
-                && replica.has_leases()
-            {
+            if let Response::Connected { timeout_ms, .. } = response {
                 // The leader starts the session's timeout when it applies the attachment.
-                client.lease.begin(client.asked_at, timeout_ms);
+                client
+                    .lease
+                    .begin(client.asked_at, timeout_ms, &replica.config);
                 // The client counts its next ping from this reply, which may have taken long.
                 if client.asked_at + Span::from_ms(u64::from(timeout_ms) / 8) < replica.now {
-                    self.keepalive.touch(session, replica);
+                    self.keepalive.touch(session);
                     self.keepalive.hurry();
                 }
             }

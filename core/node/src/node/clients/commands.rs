@@ -17,14 +17,11 @@ use bytes::Bytes;
 
 use crate::base::batch::{Batch, Load};
 use crate::base::id::{ConnId, NodeId, Term};
-use crate::base::time::{Span, Time};
-use crate::config::{Flaw, GAP_LEVEL};
+use crate::base::time::Time;
+use crate::config::Flaw;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
 use crate::wire::message::PeerMessage;
-
-/// Longest pause between two attempts to have the same commands applied.
-const RESEND_MAX: Span = Span::from_ms(4_000);
 
 #[derive(Clone)]
 pub(super) struct Commands {
@@ -42,10 +39,8 @@ pub(super) struct Commands {
     stream: u64,
     /// How many commands the present stream has carried.
     carried: u64,
-    /// When to start the stream again if none of its commands is applied.
+    /// When to ask the leader for a gap if none of its commands is applied.
     resend_at: Time,
-    /// How long to wait for that the next time.
-    resend_after: Span,
     /// When a follower forwards the commands that it has not sent.
     batch: Batch,
     /// The bound commands that are not applied yet, each with its leader once there is one.
@@ -87,7 +82,7 @@ impl CommandOrigin {
 
 impl Commands {
     /// An empty queue, whose first stream has this number.
-    pub(super) const fn new(stream: u64, retry: Span) -> Self {
+    pub(super) const fn new(stream: u64) -> Self {
         Self {
             queue: VecDeque::new(),
             bytes: 0,
@@ -97,7 +92,6 @@ impl Commands {
             stream,
             carried: 0,
             resend_at: Time::NEVER,
-            resend_after: retry,
             batch: Batch::new(),
             bound: Vec::new(),
         }
@@ -202,7 +196,6 @@ impl Commands {
             }
         }
         let retry = replica.config.retry;
-        self.resend_after = retry;
         self.resend_at = if self.sent == 0 {
             Time::NEVER
         } else {
@@ -216,7 +209,6 @@ impl Commands {
         if target != self.target {
             self.target = target;
             self.restart_stream();
-            self.resend_after = replica.config.retry;
         } else if self.resend_at <= replica.now {
             self.recover(leader, replica);
         }
@@ -229,16 +221,13 @@ impl Commands {
 
     /// No command was applied for a while: the leader is slow, or some were lost.
     fn recover(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
-        match leader.filter(|_| GAP_LEVEL <= replica.machine.features()) {
+        match leader {
             // An empty message travels after the others, and the leader answers it if it has not taken them all.
             Some(leader) => {
                 self.send(leader, Vec::new(), replica);
                 self.resend_at = replica.now + replica.config.retry;
             }
-            None => {
-                self.restart_stream();
-                self.resend_after = self.resend_after.times(2).min(RESEND_MAX);
-            }
+            None => self.restart_stream(),
         }
     }
 
@@ -286,7 +275,7 @@ impl Commands {
             self.send(leader, commands, replica);
         }
         if self.sent > 0 && self.resend_at == Time::NEVER {
-            self.resend_at = replica.now + self.resend_after;
+            self.resend_at = replica.now + replica.config.retry;
         }
     }
 

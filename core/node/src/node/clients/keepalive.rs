@@ -4,8 +4,9 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::mem;
 
-use crate::base::id::{NodeId, SessionId, Term};
+use crate::base::id::{SessionId, Term};
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::wire::message::PeerMessage;
@@ -18,7 +19,7 @@ pub(super) struct Keepalive {
     pub(super) probes: bool,
     /// When the leader got the last report.
     reported_at: Time,
-    /// The report that waits for its confirmation. Only clusters with leases have one.
+    /// The report that waits for its confirmation.
     open: Option<Report>,
     /// The number of the last report. It starts at random, so that no answer from before a restart matches.
     number: u64,
@@ -48,31 +49,13 @@ impl Keepalive {
     }
 
     /// The client of this session was heard.
-    pub(super) fn touch(&mut self, session: SessionId, replica: &mut Replica) {
-        if replica.raft.is_leader() && !replica.has_leases() {
-            replica.touch(session);
-        } else {
-            self.touched.insert(session);
-        }
+    pub(super) fn touch(&mut self, session: SessionId) {
+        self.touched.insert(session);
     }
 
     /// Makes the next report due at once, because a client waits for its lease.
     pub(super) fn hurry(&mut self) {
         self.reported_at = Time(0);
-    }
-
-    /// Reports live sessions in a cluster without leases, where nothing confirms the report.
-    pub(super) fn report(&mut self, leader: NodeId, replica: &mut Replica) {
-        let Some(sessions) = self.take_due(replica) else {
-            return;
-        };
-        if leader == replica.config.id {
-            for session in sessions {
-                replica.touch(session);
-            }
-        } else {
-            replica.send(leader, PeerMessage::Touch { sessions });
-        }
     }
 
     /// The request for leases that is due: a new one, or the open one again.
@@ -159,6 +142,9 @@ impl Keepalive {
 
     /// A report may have to wait until a dead leader is noticed, and then for the election.
     fn unconfirmed_at(&self, grace: Span, replica: &Replica) -> Time {
+        if replica.config.has(Flaw::ServesWithoutLease) {
+            return Time::NEVER;
+        }
         let since = self.open.as_ref().map_or(Time::NEVER, |open| open.since);
         since + (replica.config.election_max() + replica.config.leaderless_limit).max(grace)
     }

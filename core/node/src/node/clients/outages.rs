@@ -81,14 +81,10 @@ impl Clients {
 
     /// The outage that closes a connection with this grace period, if any.
     fn outage_beyond(&self, grace: Span, replica: &Replica) -> Option<Outage> {
-        // Only leases make it safe to keep a client that the leader may not hear of.
-        let grace = if replica.has_leases() {
-            grace
-        } else {
-            NO_GRACE
-        };
         let own = replica.own_outage(grace);
         own.or_else(|| self.keepalive.outage(grace, replica))
+            // Last, because its remedy needs a leader.
+            .or_else(|| replica.predates_leases().then_some(Outage::OldLevel))
     }
 
     /// Closes the connections whose grace period is over. Those that are served reads only stay
@@ -102,7 +98,7 @@ impl Clients {
         } else if replica.raft.leader().is_some() {
             self.end_read_only(replica);
         }
-        if has_outage && replica.has_leases() {
+        if has_outage {
             self.forget_disconnected_sessions();
         } else {
             self.outages.reported = None;

@@ -4,7 +4,6 @@ use bytes::{Bytes, BytesMut};
 
 use super::tree_limit::Growth;
 use crate::base::id::{Index, SessionId};
-use crate::config::EXTENSIONS_LEVEL;
 use crate::node::access::Identities;
 use crate::request::{Batch, Op, Operation};
 use crate::service::command::{LogCommand, WriteRequest};
@@ -26,6 +25,7 @@ pub(super) trait Proposal {
     fn closes_session(&self) -> bool {
         false
     }
+    /// A write that the previous release cannot apply must wait for a later feature level.
     fn is_supported_at(&self, _level: u32) -> bool {
         true
     }
@@ -114,10 +114,6 @@ impl Proposal for Batch<Operation> {
             _ => 0,
         };
         self.parts().iter().map(length).sum()
-    }
-
-    fn is_supported_at(&self, level: u32) -> bool {
-        level >= EXTENSIONS_LEVEL
     }
 
     fn encode(&self, id: (SessionId, Index, u64), ids: &Identities, _: &mut BytesMut) -> Bytes {

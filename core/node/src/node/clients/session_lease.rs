@@ -9,6 +9,7 @@ use core::mem;
 use super::Clients;
 use crate::base::id::{ConnId, NodeId, SessionId};
 use crate::base::time::{Span, Time};
+use crate::config::{Flaw, LEASE_LEVEL, NodeConfig};
 use crate::node::cause::CloseCause;
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
@@ -44,7 +45,10 @@ impl Lease {
     ///
     /// The client gives up two thirds of the timeout after the last thing it hears, and the leader waits four thirds.
     /// Half the timeout leaves a sixth for clock drift and delivery.
-    pub(super) fn begin(&mut self, since: Time, timeout_ms: u32) {
+    pub(super) fn begin(&mut self, since: Time, timeout_ms: u32, config: &NodeConfig) {
+        if config.has(Flaw::ServesWithoutLease) {
+            return;
+        }
         self.until = since + Span(Span::from_ms(timeout_ms.into()).0 / 2);
     }
 }
@@ -138,13 +142,14 @@ impl Clients {
         &mut self,
         replica: &Replica,
     ) -> Option<(NodeId, PeerMessage)> {
-        let leader = replica.raft.leader().filter(|_| replica.has_leases())?;
+        let leader = replica.raft.leader()?;
         Some((leader, self.keepalive.next_renewal(replica)?))
     }
 
     /// Makes the next request for leases go out even without a session in it.
     pub(in crate::node) fn probe_leader(&mut self, replica: &Replica) {
-        self.keepalive.probes = replica.has_leases();
+        // The previous release confirms no report at a level without leases.
+        self.keepalive.probes = replica.machine.features() >= LEASE_LEVEL;
     }
 
     /// Extends the leases that the leader has confirmed, and sends what waited for them.
@@ -167,27 +172,16 @@ impl Clients {
                 // An earlier report was about the session's previous connection.
                 && client.asked_at <= since
             {
-                client.lease.begin(since, known.timeout_ms);
+                client.lease.begin(since, known.timeout_ms, &replica.config);
                 if replica.now < client.lease.until {
                     replica.out.append(&mut client.lease.held);
                     self.held_events.remove(conn);
                 } else if !client.lease.held.is_empty() {
                     // The confirmation took longer than the lease lasts.
-                    self.keepalive.touch(session, replica);
+                    self.keepalive.touch(session);
                     self.keepalive.hurry();
                 }
             }
         }
-    }
-
-    /// Starts leases for the existing sessions when the cluster reaches the feature level that has them.
-    pub(in crate::node) fn require_leases(&mut self, replica: &mut Replica) {
-        for (session, conn) in &self.serving {
-            if let Some(client) = self.conns.get_mut(conn) {
-                client.lease.until = Time(0);
-                self.keepalive.touch(*session, replica);
-            }
-        }
-        self.keepalive.hurry();
     }
 }

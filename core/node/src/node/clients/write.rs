@@ -29,7 +29,7 @@ const NEW_MEMBERS: usize = 8;
 fn is_too_long(request: &impl Proposal, length: usize, replica: &Replica) -> bool {
     let beside_data = || length.saturating_sub(request.data_len());
     let short = SHORT_REQUEST_BYTES as usize;
-    (replica.request_bytes() as usize) < length || short < length && short < beside_data()
+    (replica.config.request_limit() as usize) < length || short < length && short < beside_data()
 }
 
 impl Clients {

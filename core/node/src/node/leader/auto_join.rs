@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::base::time::Span;
-use crate::config::{Flaw, REMOVALS_LEVEL};
+use crate::config::Flaw;
 use crate::members::{Change, Member};
 use crate::node::View;
 use crate::service::command::Reconfigure;
@@ -21,8 +21,6 @@ pub enum Objection {
     Member,
     /// An operator has removed the member with this number.
     Removed,
-    /// At this feature level, the cluster does not remember removals.
-    FeatureLevel,
     /// The member with this number has not been silent for long enough.
     NotSilent,
     /// A majority of the voters has not answered lately.
@@ -36,9 +34,6 @@ impl fmt::Display for Objection {
             Self::Member => "it is already a member",
             Self::Removed => {
                 "an operator removed this ID, so only `otterkeeper cluster add` can bring it back"
-            }
-            Self::FeatureLevel => {
-                "new IDs can be added only after `otterkeeper cluster raise-level`"
             }
             Self::NotSilent => "the member that it replaces has not been silent for long enough",
             Self::NoQuorum => "a majority of the voters are not responding",
@@ -55,7 +50,10 @@ impl View<'_> {
     pub fn auto_join(&self, applicant: &Member, silence: Span) -> Result<Reconfigure, Objection> {
         let replica = &self.node.replica;
         let (raft, members) = (&replica.raft, replica.machine.members());
-        if !replica.serves_as_leader() || replica.machine.blocks_additions() {
+        if !replica.serves_as_leader()
+            || replica.awaits_oldest_level()
+            || replica.machine.blocks_additions()
+        {
             return Err(Objection::Busy);
         }
         let standing = match members.wanted().member(applicant.id) {
@@ -66,9 +64,6 @@ impl View<'_> {
                     return Err(Objection::NotSilent);
                 }
                 old.standing
-            }
-            None if replica.machine.features() < REMOVALS_LEVEL => {
-                return Err(Objection::FeatureLevel);
             }
             None if members.settled().member(applicant.id).is_some() => {
                 return Err(Objection::Busy);

@@ -7,7 +7,6 @@ use litemap::LiteMap;
 
 use crate::base::id::NodeId;
 use crate::base::time::Time;
-use crate::config::GAP_LEVEL;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
 use crate::service::command::LogCommand;
@@ -49,7 +48,7 @@ impl ForwardedStreams {
         // After a gap the rest of the stream is useless. Only the follower's periodic question is answered, so that a busy
         // leader does not get the rest again and again.
         if (stream.number, stream.taken) != (number, at) {
-            if commands.is_empty() && GAP_LEVEL <= replica.machine.features() {
+            if commands.is_empty() {
                 let taken = if stream.number == number {
                     stream.taken
                 } else {
@@ -65,7 +64,7 @@ impl ForwardedStreams {
             let attachment = match replica.read_znode_write(&command) {
                 Some(write) => Some((write.session, write.epoch)),
                 None => match wire::decode_log_command(&command) {
-                    // Only the leader raises the level, after it has asked every member.
+                    // Only the leader raises the level.
                     Ok(LogCommand::RaiseLevel { .. }) | Err(_) => return,
                     Ok(command) => command
                         .write_id()

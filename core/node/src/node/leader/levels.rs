@@ -1,20 +1,20 @@
-//! Raises the cluster's feature level. The leader asks every member afresh, because
-//! any of them may have been downgraded since it last said what it supports.
+//! Raises the cluster's feature level. Old data rises to [`OLDEST_LEVEL`] by itself. For a later
+//! level, which an operator requests, the leader asks every member afresh, because any of them may
+//! have been downgraded since it last said what it supports.
 // See docs/design-rules.md#feature-levels.
 
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use crate::base::id::{NodeId, ReplicaId};
+use crate::base::id::{NodeId, ReplicaId, Term};
 use crate::base::time::{Span, Time};
-use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::config::{FEATURE_LEVEL, Flaw, OLDEST_LEVEL};
 use crate::members::Member;
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
 use crate::service::command::LogCommand;
-use crate::service::machine::FIRST_LEVEL;
 use crate::wire;
 use crate::wire::message::PeerMessage;
 
@@ -27,6 +27,8 @@ const COMMIT_LIMIT: Span = Span::from_ms(10_000);
 pub(in crate::node) struct Levels {
     /// The level of a cluster whose first leader is this node.
     pub(in crate::node) founding: u32,
+    /// The term in which this node has proposed [`OLDEST_LEVEL`].
+    proposed_oldest_in: Option<Term>,
     raising: Option<Raising>,
     /// The number of the last question. It starts at random, so that no answer from before a restart matches.
     asked: u64,
@@ -46,7 +48,8 @@ struct Raising {
 impl Levels {
     pub(in crate::node) const fn new(incarnation: u64) -> Self {
         Self {
-            founding: FIRST_LEVEL,
+            founding: OLDEST_LEVEL,
+            proposed_oldest_in: None,
             raising: None,
             asked: incarnation,
         }
@@ -85,12 +88,28 @@ impl Levels {
     }
 
     pub(in crate::node) fn step(&mut self, replica: &mut Replica) {
+        self.raise_old_data(replica);
         if let Some(raising) = &mut self.raising
             && let Some(result) = raising.advance(self.asked, replica)
         {
             let tag = raising.tag;
             replica.out.push(NodeOutput::Done { tag, result });
             self.raising = None;
+        }
+    }
+
+    /// Asks nobody and ignores pending changes, or one dead member would keep the cluster from
+    /// serving for ever. The handshake has already refused every peer that lacks this level.
+    fn raise_old_data(&mut self, replica: &mut Replica) {
+        let term = replica.raft.term();
+        if replica.awaits_oldest_level()
+            && replica.serves_as_leader()
+            // An earlier leader's entry may raise it.
+            && replica.applied.term == term
+            && self.proposed_oldest_in != Some(term)
+            && replica.propose(&LogCommand::RaiseLevel { level: OLDEST_LEVEL })
+        {
+            self.proposed_oldest_in = Some(term);
         }
     }
 

@@ -93,6 +93,9 @@ impl Members {
         if replica.leads.is_none() || !replica.machine.initialised() {
             return;
         }
+        if replica.awaits_oldest_level() {
+            return; // The level decides how the steps are applied.
+        }
         let members = replica.machine.members();
         let pending = members.pending().map(|pending| pending.at);
         if self.begun.map(|(at, _)| at) != pending {
@@ -106,16 +109,11 @@ impl Members {
         if replica.raft.configuration().is_joint() {
             return; // Raft leaves the joint configuration by itself.
         }
-        let lasts = replica.machine.has_lasting_changes();
-        replica.raft.promotes_slow_learners = lasts;
-        if lasts && replica.applied.index < replica.raft.configuration_index() {
+        if replica.applied.index < replica.raft.configuration_index() {
             return; // Applying the last step can change the target.
         }
         let defers = replica.config.has(Flaw::RemovalDeferred);
-        if lasts
-            && !defers
-            && let Some(step) = self.requested_removal(replica)
-        {
+        if !defers && let Some(step) = self.requested_removal(replica) {
             // If this fails, the next step tries again.
             let _ = replica.raft.reconfigure(step, effects);
             return;
@@ -138,13 +136,13 @@ impl Members {
             return self.refuse(pending.at, replica);
         }
         // A lasting change may be old, so the check of its request proves nothing now.
-        if lasts && !defers && !replica.machine.blocks_additions() {
+        if !defers && !replica.machine.blocks_additions() {
             self.awaited = missing_for(&step, replica);
         }
         if self.awaited.is_empty() {
             match replica.raft.reconfigure(step, effects) {
                 Ok(_) => return,
-                Err(Unready::Behind(learner)) if lasts => {
+                Err(Unready::Behind(learner)) => {
                     let progress = snapshots
                         .progress_of(learner, replica)
                         .map(CopyProgress::position);
@@ -156,7 +154,7 @@ impl Members {
                 Err(_) => {}
             }
         }
-        if lasts && let Some(step) = step_without_waiting(replica) {
+        if let Some(step) = step_without_waiting(replica) {
             // If this fails too, the next step tries again.
             let _ = replica.raft.reconfigure(step, effects);
         }
@@ -172,7 +170,7 @@ impl Members {
         }
     }
 
-    /// Gives up a change whose next step cannot be taken, once its time is over or a new member is too slow.
+    /// Gives up a change whose next step cannot be taken, once its time is over.
     fn give_up(&mut self, change: Index, since: Time, replica: &mut Replica) {
         // A client cannot cancel its change, and its session waits for the reply.
         let expires =
@@ -183,19 +181,8 @@ impl Members {
             Span(u64::MAX)
         };
         let mut due = since + limit;
-        // A learner that is to stay one, perhaps in a remote region, may lag as much as it likes.
-        let pending = replica.machine.members().pending();
-        let is_to_vote = |id| pending.is_some_and(|it| it.target.voters().any(|voter| voter == id));
-        let is_limited = |id| {
-            if is_to_vote(id) {
-                !replica.machine.has_lasting_changes()
-            } else {
-                replica.config.has(Flaw::LearnerBlocksChange)
-            }
-        };
-        let is_over = due <= replica.now || replica.raft.too_slow_among(is_limited).is_some();
         // One proposal is enough: it stays in this leader's log, and another leader starts its own clock.
-        if is_over && replica.propose(&LogCommand::Abandon { change }) {
+        if due <= replica.now && replica.propose(&LogCommand::Abandon { change }) {
             self.begun = Some((change, replica.now));
             due = replica.now + limit;
         }
@@ -274,7 +261,7 @@ mod tests {
         let init = LogCommand::Init {
             members,
             secret: [7; 32],
-            features: 1,
+            features: crate::config::FEATURE_LEVEL,
             max_depth: 10,
         };
         machine.execute(Index(1), Time(0), &init, &mut Vec::new());

@@ -54,7 +54,7 @@ impl Renewals {
     ) -> Option<(NodeId, PeerMessage)> {
         // Earlier leaders may have ended sessions in entries that this one has not applied yet.
         let is_current = replica.applied.term == replica.raft.term();
-        if self.0.is_empty() || !is_current || !replica.has_leases() {
+        if self.0.is_empty() || !is_current {
             return None;
         }
         let confirmed = replica.raft.confirmed_round();

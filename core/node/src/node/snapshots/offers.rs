@@ -56,7 +56,7 @@ impl Snapshots {
     fn delivered(&self, to: NodeId, replica: &Replica) -> Option<SnapshotMeta> {
         let meta = self.sending.get(&to)?.completed.as_ref()?;
         let is_enough = replica.raft.first_index() <= meta.last.index.next();
-        (is_enough && replica.config.waits_for_slow_disks).then(|| meta.clone())
+        is_enough.then(|| meta.clone())
     }
 
     /// The state for this node's next snapshot. If only one copy fits, it is the one that a peer is

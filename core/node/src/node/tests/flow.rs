@@ -6,6 +6,7 @@ mod dropped_requests;
 mod large;
 mod levels;
 mod memory;
+mod old_data;
 mod promotions;
 mod removals;
 mod session_leases;
@@ -65,15 +66,15 @@ impl DerefMut for Trio {
 
 impl Trio {
     fn new(change: impl Fn(&mut NodeConfig)) -> Self {
-        Self::founded_at(FEATURE_LEVEL, change)
-    }
-
-    fn founded_at(level: u32, change: impl Fn(&mut NodeConfig)) -> Self {
-        let mut cluster = TestCluster::founded_at(level, 3, change);
+        let mut cluster = TestCluster::new(3, change);
         cluster.pass(100);
         cluster.connect(FOLLOWER, CONN, "");
         cluster.ask(FOLLOWER, CONN, write("create /a")).unwrap();
         cluster.pass(20);
+        Self::of(cluster)
+    }
+
+    fn of(cluster: TestCluster) -> Self {
         Self {
             cluster,
             delay_ms: [Some(0); 3],
@@ -389,15 +390,11 @@ fn set_of(path: &str, bytes: usize) -> Request {
 }
 
 #[test]
-fn a_request_above_8_mib_needs_feature_level_3_and_must_be_data() {
-    let mut alone = Alone::founded_at(2, |config| config.request_bytes = MAX_REQUEST_BYTES);
+fn a_request_above_8_mib_must_be_data() {
+    let mut alone = Alone::with(|config| config.request_bytes = MAX_REQUEST_BYTES);
     let (conn, ..) = alone.open();
     alone.ask(conn, write("create /a")).unwrap();
     let too_long = Some(Error::MarshallingError);
-    assert!(alone.ask(conn, set_of("/a", 8 << 20)).is_ok());
-    assert_eq!(alone.ask(conn, set_of("/a", 9 << 20)).err(), too_long);
-    let (tag, level) = (0, FEATURE_LEVEL);
-    alone.step(vec![NodeInput::RaiseLevel { tag, level }]);
     assert!(alone.ask(conn, set_of("/a", 64 << 20)).is_ok());
     assert_eq!(alone.ask(conn, set_of("/a", 65 << 20)).err(), too_long);
     let long_path = set_of(&"/a".repeat(9 << 19), 0);
@@ -405,22 +402,18 @@ fn a_request_above_8_mib_needs_feature_level_3_and_must_be_data() {
 }
 
 #[test]
-fn a_mirrored_change_must_fit_the_feature_level() {
-    let refusal = |mib: usize, level| {
+fn a_mirrored_change_must_fit_into_an_entry() {
+    let refusal = |mib: usize| {
         let (path, znode) = ("/a".repeat(mib << 19), None);
-        let changes = vec![MirroredChange { path, znode }];
-        let why = admin::too_large(
-            &Mirror {
-                version: 0,
-                changes,
-            },
-            level,
-        );
-        why.map(|why| String::from(why.split_once("limit is ").unwrap().1))
+        let (version, changes) = (0, vec![MirroredChange { path, znode }]);
+        admin::too_large(&Mirror { version, changes })
     };
-    assert_eq!((refusal(15, 2), refusal(16, 3)), (None, None));
-    assert_eq!(refusal(16, 2).unwrap(), "15 MiB: raise the feature level");
-    assert_eq!(refusal(65, 3).unwrap(), "64 MiB: shrink it in ZooKeeper");
+    assert_eq!(refusal(64), None);
+    assert!(
+        refusal(65)
+            .unwrap()
+            .ends_with("64 MiB: shrink it in ZooKeeper")
+    );
 }
 
 #[test]

@@ -43,13 +43,12 @@ pub(crate) struct Attempt {
     /// Why the target was never asked to campaign, if so.
     pub(crate) obstacle: Option<&'static str>,
     /// Whether it was asked, and its election had not reached this leader yet.
-    may_succeed: bool,
+    pub(crate) may_succeed: bool,
 }
 
 impl Raft {
     /// Begins to transfer the leadership to this voter, or to the one with the longest log.
-    /// `Effect::Transferred` says how the transfer ended. That takes at most the longest election
-    /// timeout, unless `NodeConfig::waits_for_slow_disks` is set.
+    /// `Effect::Transferred` says how the transfer ended.
     ///
     /// # Errors
     /// Why the transfer cannot begin, as a sentence.
@@ -108,11 +107,6 @@ impl Raft {
         self.transfer.is_some_and(refuses) && self.is_leader()
     }
 
-    /// Whether membership changes wait too. Like any entry, one could cost the target its election.
-    pub(in crate::raft) fn postpones_changes(&self) -> bool {
-        self.config.waits_for_slow_disks && self.refuses_for_transfer()
-    }
-
     /// Gives up a leadership transfer. False if none was under way. A target that was already asked to
     /// campaign may still win.
     pub fn cancel_transfer(&mut self, out: &mut Vec<Effect>) -> bool {
@@ -136,15 +130,6 @@ impl Raft {
             self.begin_transfer(to, until, out);
         }
         successor.is_some()
-    }
-
-    /// Whether the target of a transfer that has timed out may still win its election.
-    pub(crate) fn transfer_may_succeed(&self) -> bool {
-        match &self.state {
-            _ if self.config.waits_for_slow_disks => self.last_attempt.may_succeed,
-            State::Leader(leadership) => leadership.sent_timeout_now,
-            _ => true,
-        }
     }
 
     pub(in crate::raft) fn transfer_due(&self) -> Time {
@@ -232,7 +217,7 @@ impl Raft {
         self.transfer = Some(LeadershipTransfer {
             to,
             begun: self.now,
-            refuses_since: (!self.config.waits_for_slow_disks).then_some(self.now),
+            refuses_since: None,
             until,
             asked: None,
         });
@@ -259,7 +244,6 @@ impl Raft {
     /// The possible successor with the longest log. Fit ones take precedence.
     fn successor(&self) -> Option<NodeId> {
         let distance = |peer: &Progress| match peer.round_trip {
-            _ if !self.config.prefers_near_successor => 0,
             Some(round_trip) => round_trip.0 / SAME_DISTANCE.0,
             None => u64::MAX,
         };

@@ -70,7 +70,6 @@ pub(in crate::raft) struct Progress {
 /// it will not hold up commits for long (Raft dissertation, section 4.2.1).
 #[derive(Clone, Copy, Debug)]
 struct CatchUp {
-    round: u32,
     goal: Index,
     begun: Time,
     is_done: bool,
@@ -220,7 +219,6 @@ impl Progress {
     pub(in crate::raft) fn set_learner(&mut self, is_learner: bool, last: Index, now: Time) {
         if is_learner != self.learner.is_some() {
             self.learner = is_learner.then_some(CatchUp {
-                round: 1,
                 goal: last,
                 begun: now,
                 is_done: false,
@@ -241,12 +239,6 @@ impl Progress {
             .is_none_or(|it| it.steady >= 2 && now.since(it.begun) <= SLOW_ROUND && !is_copying)
     }
 
-    /// Whether the peer is a learner that has not caught up in this many rounds.
-    pub(in crate::raft) fn is_too_slow(&self, rounds: u32) -> bool {
-        self.learner
-            .is_some_and(|catch_up| !catch_up.is_done && rounds < catch_up.round)
-    }
-
     /// Begins the next round of a learner that has reached the goal of this one. The leader's log ends at
     /// `last`.
     pub(in crate::raft) fn advance_catch_up(&mut self, last: Index, limit: Span, now: Time) {
@@ -256,7 +248,6 @@ impl Progress {
         {
             let took = now.since(catch_up.begun);
             *catch_up = CatchUp {
-                round: catch_up.round.saturating_add(1),
                 goal: last,
                 begun: now,
                 is_done: catch_up.is_done || took < limit,

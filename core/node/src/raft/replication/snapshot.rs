@@ -189,7 +189,7 @@ impl Raft {
     fn prefers_log(&mut self, leader: NodeId, out: &mut Vec<Effect>) -> bool {
         let last = self.log.last();
         let ends_with_snapshot = self.snapshot.as_ref().is_some_and(|meta| meta.last == last);
-        if !ends_with_snapshot || !self.config.waits_for_slow_disks {
+        if !ends_with_snapshot {
             return false;
         }
         self.acknowledge(leader, last.index, out);

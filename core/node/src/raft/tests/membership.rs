@@ -462,29 +462,6 @@ fn a_learner_votes_only_when_it_has_caught_up() {
 }
 
 #[test]
-fn a_learner_that_never_catches_up_is_noticed() {
-    let mut net = net(1, 2, |config| config.catch_up_rounds = 3);
-    net.elect(1);
-    change_all(&mut net, 1, &members(&[1], &[2]));
-    let mut rounds = 0;
-    // The learner acknowledges each entry a whole election timeout later.
-    net.isolate(2);
-    net.restart(1);
-    net.elect(1);
-    net.settle();
-    while net.raft(1).too_slow().is_none() {
-        rounds += 1;
-        assert!(rounds < 20, "the leader did not notice");
-        net.propose(1);
-        net.sync(1);
-        net.pass(Span::from_ms(250));
-        let (term, matched) = (net.raft(1).term(), net.raft(1).last().index);
-        net.receive(1, 2, Message::Appended { term, matched });
-    }
-    assert_eq!(net.raft(1).too_slow(), Some(NodeId(2)));
-}
-
-#[test]
 fn a_wiped_replica_is_refused_with_the_remedy() {
     let mut net = net(3, 3, |_| {});
     net.elect(1);

@@ -17,13 +17,11 @@ pub struct Deadlines {
     sessions: BTreeMap<SessionId, Deadline>,
     /// One entry for each session that is not yet reported as due, at or before its deadline.
     queue: BTreeSet<(Time, SessionId)>,
-    /// Whether each session lives a third longer than its timeout.
-    has_grace: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Deadline {
-    /// The session's timeout, with any grace.
+    /// The session's timeout, with its grace period.
     timeout: Span,
     at: Time,
     /// The time of the session's entry in the queue; `None` once the session is reported as due.
@@ -37,20 +35,6 @@ impl Deadlines {
         Self {
             sessions: BTreeMap::new(),
             queue: BTreeSet::new(),
-            has_grace: false,
-        }
-    }
-
-    /// Adds a third to the timeout of every present and future session.
-    // See docs/design-rules.md#session-leases.
-    pub(crate) fn grant_grace(&mut self) {
-        if core::mem::replace(&mut self.has_grace, true) {
-            return;
-        }
-        for deadline in self.sessions.values_mut() {
-            let grace = grace(deadline.timeout);
-            deadline.timeout = deadline.timeout + grace;
-            deadline.at += grace;
         }
     }
 
@@ -70,10 +54,7 @@ impl Deadlines {
     /// Gives a session that was opened or attached its full timeout from `now`.
     pub fn arm(&mut self, now: Time, session: SessionId, timeout_ms: u32) {
         self.remove(session);
-        let mut timeout = Span::from_ms(timeout_ms.into());
-        if self.has_grace {
-            timeout = timeout + grace(timeout);
-        }
+        let timeout = with_grace(Span::from_ms(timeout_ms.into()));
         let at = now + timeout;
         self.sessions.insert(
             session,
@@ -168,8 +149,10 @@ impl Deadlines {
     }
 }
 
-const fn grace(timeout: Span) -> Span {
-    Span(timeout.0 / 3)
+/// A session lives a third longer than its timeout.
+// See docs/design-rules.md#session-leases.
+const fn with_grace(timeout: Span) -> Span {
+    Span(timeout.0 + timeout.0 / 3)
 }
 
 #[cfg(test)]
@@ -188,9 +171,9 @@ mod tests {
     fn a_silent_session_is_due_once() {
         let mut deadlines = Deadlines::new();
         assert_eq!(deadlines.next(), Time::NEVER);
-        deadlines.arm(at(0), S(1), 100);
-        deadlines.arm(at(0), S(2), 50);
-        assert_eq!((deadlines.next(), deadlines.due(at(49))), (at(50), vec![]));
+        deadlines.arm(at(0), S(1), 75);
+        deadlines.arm(at(0), S(2), 30);
+        assert_eq!((deadlines.next(), deadlines.due(at(39))), (at(40), vec![]));
         assert_eq!(deadlines.due(at(500)), [S(2), S(1)]);
         assert_eq!(
             (deadlines.next(), deadlines.due(at(501))),
@@ -205,7 +188,7 @@ mod tests {
     #[test]
     fn a_heartbeat_renews_the_whole_timeout() {
         let mut deadlines = Deadlines::new();
-        deadlines.arm(at(0), S(1), 100);
+        deadlines.arm(at(0), S(1), 75);
         deadlines.touch(at(90), S(1));
         deadlines.touch(at(80), S(1));
         deadlines.touch(at(90), S(9));
@@ -214,19 +197,17 @@ mod tests {
             (deadlines.due(at(100)), deadlines.next()),
             (vec![], at(190))
         );
-        deadlines.arm(at(150), S(1), 10);
+        deadlines.arm(at(150), S(1), 6);
         assert_eq!(
-            (deadlines.next(), deadlines.due(at(160))),
-            (at(160), vec![S(1)])
+            (deadlines.next(), deadlines.due(at(158))),
+            (at(158), vec![S(1)])
         );
     }
 
     #[test]
-    fn the_grace_is_granted_once() {
+    fn a_session_lives_a_third_longer_than_its_timeout() {
         let mut deadlines = Deadlines::new();
         deadlines.arm(at(0), S(1), 300);
-        deadlines.grant_grace();
-        deadlines.grant_grace();
         deadlines.arm(at(0), S(2), 600);
         assert_eq!(deadlines.due(at(399)), []);
         assert_eq!(deadlines.due(at(799)), [S(1)]);
@@ -236,8 +217,8 @@ mod tests {
     #[test]
     fn a_stall_extends_all_deadlines() {
         let mut deadlines = Deadlines::new();
-        deadlines.arm(at(0), S(1), 100);
-        deadlines.arm(at(0), S(2), 200);
+        deadlines.arm(at(0), S(1), 75);
+        deadlines.arm(at(0), S(2), 150);
         deadlines.extend_all(Span::from_ms(1_000));
         assert_eq!(deadlines.due(at(1_099)), []);
         deadlines.remove(S(1));

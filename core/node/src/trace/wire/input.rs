@@ -171,10 +171,6 @@ impl StoredInput {
             Self::Room(is_left) => NodeInput::Room { is_left },
         })
     }
-
-    pub(super) fn needs_version_2(&self) -> bool {
-        matches!(self, Self::ReadyReply(..) | Self::Identified(..))
-    }
 }
 
 impl Enclosed {

@@ -11,30 +11,45 @@ use crate::config::{Flaw, NodeConfig};
 use crate::members::Configuration;
 
 /// Some fields of [`NodeConfig`], in the order in which they are stored.
-pub(super) trait Group: PartialEq + Sized {
+pub(super) trait Group: Sized {
     fn of(config: &NodeConfig) -> Self;
     fn apply(self, config: &mut NodeConfig);
 }
 
+/// Reads or sets a field of [`NodeConfig`], unless it is a retired setting with a fixed value.
+macro_rules! field {
+    (get $field:expr) => {
+        $field.clone()
+    };
+    (get $field:expr, $fixed:expr) => {
+        $fixed
+    };
+    (set $field:expr, $value:expr) => {
+        $field = $value
+    };
+    (set $field:expr, $value:expr, $fixed:expr) => {};
+}
+
 macro_rules! groups {
-    ($($(#[$meta:meta])* struct $name:ident { $($field:ident: $type:ty,)* })*) => {$(
+    ($($(#[$meta:meta])* struct $name:ident { $($field:ident: $type:ty $(= $fixed:expr)?,)* })*) => {$(
         $(#[$meta])*
-        #[derive(PartialEq, Serialize, Deserialize)]
+        #[derive(Serialize, Deserialize)]
         pub(super) struct $name { $($field: $type,)* }
 
         impl Group for $name {
             fn of(config: &NodeConfig) -> Self {
-                Self { $($field: config.$field.clone(),)* }
+                Self { $($field: field!(get config.$field $(, $fixed)?),)* }
             }
 
             fn apply(self, config: &mut NodeConfig) {
-                $(config.$field = self.$field;)*
+                $(field!(set config.$field, self.$field $(, $fixed)?);)*
             }
         }
     )*};
 }
 
-// `Default` is what a group's settings mean in a trace of an earlier version.
+// `Default` is what a group's settings mean in a trace of an earlier version. A field with a value
+// only keeps the slot of a retired setting.
 groups! {
     struct Version1 {
         id: NodeId,
@@ -50,7 +65,7 @@ groups! {
         clock_drift_per_mille: u32,
         stamp_ahead_limit: Span,
         inflight_messages: u32,
-        catch_up_rounds: u32,
+        catch_up_rounds: u32 = 10,
         change_limit: Span,
         farewell: Span,
         inflight_bytes: u64,
@@ -104,8 +119,8 @@ groups! {
     #[derive(Default)]
     struct Version4 {
         outage_grace: Span,
-        waits_for_slow_disks: bool,
-        prefers_near_successor: bool,
+        waits_for_slow_disks: bool = true,
+        prefers_near_successor: bool = true,
     }
 }
 

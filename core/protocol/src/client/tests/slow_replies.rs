@@ -1,9 +1,7 @@
 //! A client waits for a slow reply, but trusts its session only as far as whole replies prove it.
 
 use super::*;
-use crate::client::internal::{
-    Assembler, EARLY_PING, EMPTY_PART, PART_BYTES, expect_slow_replies, part_arrived, split,
-};
+use crate::client::internal::{Assembler, EARLY_PING, EMPTY_PART, PART_BYTES, part_arrived, split};
 use crate::wire::client::{ServerFrame, encode_server};
 
 const PING_INTERVAL: Span = Span(TIMEOUT.0 / 4);
@@ -13,7 +11,6 @@ const SESSION: SessionId = SessionId(5);
 /// A client that has sent a read, and the read's tag.
 fn reading() -> (Bench, u64) {
     let mut bench = Bench::attached();
-    expect_slow_replies(&mut bench.client);
     bench.call(1, read(ReadKind::Data, "/a", false));
     let tag = bench.sent()[0].0;
     (bench, tag)

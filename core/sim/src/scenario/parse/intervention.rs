@@ -10,7 +10,7 @@ use super::{link, list, node, number, span, spans};
 use crate::base::id::{Index, NodeId};
 use crate::config::{FEATURE_LEVEL, Flaw, MAX_COUNTER};
 use crate::scenario::format::packet_body;
-use crate::scenario::settings::{fields, server};
+use crate::scenario::settings::{IGNORED, fields};
 use crate::scenario::write;
 use crate::sim::{ClientId, End, FlightId, Packet, Sim, SimAction, SimSettings, Workload};
 use crate::wire::{codec, format::INTERVENTION};
@@ -29,8 +29,8 @@ const CLIENTS: u64 = 1_000;
 ///
 /// `settings server` turns on the options of a real server, with the limits that follow from the election timeout given
 /// before it. `settings paper` names the default, and resets the node's settings before it.
-/// `level 4` sets the feature level, which is otherwise 3. The other limits of a node have words
-/// too, such as `pending-bytes 500`.
+/// `restored 100 level 2` starts on old data. The other limits of a node have words too,
+/// such as `pending-bytes 500`.
 ///
 /// # Errors
 /// The part of the line that cannot be read.
@@ -75,17 +75,17 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
             "writes" => workload(&mut config).write_per_mille = number(value)? as u32,
             "disk" => (config.disk.min, config.disk.max) = spans(value)?,
             "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
-            "settings" if *value == "server" => config.node = server(config.node),
+            "settings" if *value == "server" => config.node = config.node.for_server(),
             "settings" if *value == "paper" => config.node = SimSettings::new(config.nodes).node,
             "shares" => config.shares = value.split(',').map(number).collect::<Result<_, _>>()?,
             "mishaps" => config.mishaps = *value == "on",
-            "slow-replies" => config.slow_replies = *value == "on",
             "level" => config.level = level(value)?,
             "planted" => {
                 let bug =
                     Flaw::named(value).ok_or_else(|| format!("{value} is not a known bug"))?;
                 config.planted = Some(bug);
             }
+            other if IGNORED.contains(&other) => {}
             other => {
                 let field = fields(&mut config.node).find(|(name, _)| *name == other);
                 let (_, field) = field.ok_or_else(|| format!("{other} is not a setting"))?;

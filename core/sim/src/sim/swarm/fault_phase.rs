@@ -51,6 +51,8 @@ const WRITER: usize = 2;
 pub enum FaultPhaseKind {
     /// Old members are upgraded. In the swarm, one of the other kinds follows.
     Upgrade,
+    /// The cluster has started on data below the oldest feature level.
+    OldData,
     /// The cluster is restored or recovered, and then loses disks.
     Disaster,
     /// Many recipes share a session whose connection breaks.
@@ -109,7 +111,10 @@ impl<'a> FaultPhase<'a> {
         if is_mixed || is_disaster || self.rng.chance(500) {
             self.upgrade()?;
         }
-        if self.wanted == Some(FaultPhaseKind::Upgrade) {
+        if matches!(
+            self.wanted,
+            Some(FaultPhaseKind::Upgrade | FaultPhaseKind::OldData)
+        ) {
             return Ok(());
         }
         if self.wanted == Some(FaultPhaseKind::FailedRepair) {
@@ -346,7 +351,7 @@ impl Phase for FaultPhase<'_> {
         self.keep_asking();
         let holders = self.sim.clients().filter(|it| it.attached);
         let holders = holders.filter(|it| self.sim.tokens(it.id).next().is_some());
-        if holders.count() > 1 && self.sim.has_leases() {
+        if holders.count() > 1 {
             let text = "two clients of ours are connected and hold the lock".into();
             self.sim.breach(Property::OneHolder, text);
         }

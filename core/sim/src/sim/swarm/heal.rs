@@ -10,6 +10,7 @@ use super::reached::count;
 use super::{Failure, Gathered, SLICE, first_violation, not_live};
 use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
+use crate::config::OLDEST_LEVEL;
 use crate::node::View;
 use crate::raft::note::Role;
 use crate::request::{CreateMode, Error, Identity, Op, Read, ReadKind, Request};
@@ -68,6 +69,7 @@ pub(super) fn converge(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure
                 continue;
             }
             sim.audit();
+            check_level(sim);
             if let Judgement::Order { .. } = sim.judge() {
                 gathered.reached.orders_found += 1;
             }
@@ -75,6 +77,17 @@ pub(super) fn converge(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure
         }
     }
     Some(not_recovered(sim, limit, quiet))
+}
+
+/// Old data has risen by now, without an operator.
+fn check_level(sim: &mut Sim) {
+    let level = sim.leader_view().map(|view| view.machine().features());
+    // Members that play an earlier version leave the level to the operator.
+    let is_mixed = sim.nodes().any(|id| sim.is_old(id));
+    if let Some(level) = level.filter(|level| *level < OLDEST_LEVEL && !is_mixed) {
+        let text = format!("the cluster stays at feature level {level}");
+        sim.breach(Property::FeatureLevelSupported, text);
+    }
 }
 
 /// The time that the window of appends needs for the longest backlog. It is zero unless the seed has drawn a narrow one.

@@ -13,9 +13,11 @@ use super::heal::heal;
 pub use super::lifecycle::Episode;
 use super::lifecycle::simulate_episode;
 pub use super::load::Workload;
+use super::plan::OLD_DATA;
 use super::{Failure, Gathered, exhaustion, load, mix_versions, priorities, refusals, slow_disks};
+use crate::base::id::{Index, NodeId};
 use crate::base::rng::Rng;
-use crate::config::Flaw;
+use crate::config::{FEATURE_LEVEL, Flaw, OLDEST_LEVEL};
 use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{HardPaths, Sim, SimSettings};
 
@@ -50,17 +52,33 @@ fn simulate_fault_phase(seed: u64, kind: FaultPhaseKind, flaw: Option<Flaw>) -> 
     let mut rng = Rng::stream(seed, 16);
     let mut settings = SimSettings::as_shipped(if rng.chance(500) { 3 } else { 5 });
     settings.planted = flaw;
-    settings.slow_replies = true;
     settings.shares = Vec::from([AMPLE_SHARE]);
     settings.workload = Some(Default::default());
-    let is_upgrade = kind == FaultPhaseKind::Upgrade;
-    let level = settings.level - u32::from(is_upgrade);
-    settings.level = level;
-    let mut sim = Sim::launch(settings, seed);
-    if is_upgrade {
-        mix_versions(&mut sim, level, &mut rng);
-    }
+    let mut sim = match kind {
+        FaultPhaseKind::OldData => {
+            let level = rng.between(1, u64::from(OLDEST_LEVEL - 1)) as u32;
+            launch_on_old_data(settings, level, seed)
+        }
+        FaultPhaseKind::Upgrade => {
+            // The previous release may support the newest level. With this bug, members play a
+            // release that has just added that level.
+            settings.planted = Some(Flaw::OldLevelKept);
+            let mut sim = launch_on_old_data(settings, FEATURE_LEVEL - 1, seed);
+            if let Some(flaw) = flaw {
+                sim.plant(flaw);
+            }
+            sim.install_version(NodeId(1), FEATURE_LEVEL - 1);
+            mix_versions(&mut sim, FEATURE_LEVEL - 1, &mut rng);
+            sim
+        }
+        _ => Sim::launch(settings, seed),
+    };
     let gathered = &mut Gathered::default();
     heal(&mut sim, gathered)
         .or_else(|| FaultPhase::run(&mut sim, gathered, rng, Some(kind), &mut String::new()))
+}
+
+fn launch_on_old_data(mut settings: SimSettings, level: u32, seed: u64) -> Sim {
+    (settings.level, settings.begins_after) = (level, Index(OLD_DATA));
+    Sim::launch(settings, seed)
 }

@@ -12,8 +12,8 @@ use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::sim::world::host::AMPLE_SHARE;
 use crate::sim::{Faults, SimSettings, Workload};
 
-/// The last entry before a cluster that was restored from a backup.
-const RESTORED: u64 = 1 << 40;
+/// The last entry in the snapshot of a cluster that starts on old data.
+pub(super) const OLD_DATA: u64 = 1 << 40;
 
 /// Families of faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -206,27 +206,19 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
             draw_snapshots(&mut config.node, settings);
         }
     }
-    if !options.has_later_settings {
-        (config.node.outage_grace, config.node.waits_for_slow_disks) = (Span(0), false);
-        config.node.prefers_near_successor = false;
-    }
     let budget = if is_server {
         draw_budgets(&mut config, &mut Rng::stream(seed, 12), options.profile)
     } else {
         ""
     };
-    config.slow_replies = is_server;
     let leases = config.node.lease_reads;
-    let age = match Rng::stream(seed, 11).below(100) {
-        0..13 => {
-            config.begins_after = Index(RESTORED);
-            ", restored"
-        }
-        13..22 => {
-            config.level = FEATURE_LEVEL - 1;
-            ", previous level"
-        }
-        _ => "",
+    let data = &mut Rng::stream(seed, 11);
+    let age = if data.chance(220) {
+        config.begins_after = Index(OLD_DATA);
+        config.level = data.between(1, u64::from(FEATURE_LEVEL - 1)) as u32;
+        format!(", data at level {}", config.level)
+    } else {
+        String::new()
     };
     let faults = families.faults(&mut rng, leases);
     config.faults = (options.profile != Profile::Calm).then_some(faults);
@@ -289,8 +281,6 @@ fn draw_options(node: &mut NodeConfig, rng: &mut Rng) {
     node.read_only_mode = rng.chance(200);
     node.lean = rng.chance(200);
     node.outage_grace = Span::from_ms([0, 2_000, 10_000][rng.between(0, 2) as usize]);
-    node.waits_for_slow_disks = rng.chance(700);
-    node.prefers_near_successor = node.waits_for_slow_disks;
     // Simulated disks and links are slower than those of servers.
     if rng.chance(400) {
         node.batch_wait = Span::from_ms(20);
@@ -327,7 +317,6 @@ fn draw_limits(node: &mut NodeConfig, rng: &mut Rng) {
     }
     for (limit, least, most) in [
         (&mut node.inflight_messages, 1, 8),
-        (&mut node.catch_up_rounds, 3, 6),
         (&mut node.forward_streams, 1, 3),
         (&mut node.waiting_reads, 1, 3),
         (&mut node.requests_per_connection, 4, 32),

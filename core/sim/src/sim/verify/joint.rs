@@ -39,9 +39,8 @@ impl JointChanges {
         let term_at = |index| view.entry(index).map(|entry| entry.id.term);
         let (machine, term) = (view.machine(), view.term());
         let pending = machine.members().pending();
-        // Clients and earlier feature levels have other rules.
-        let is_operators =
-            machine.has_lasting_changes() && pending.is_none_or(|change| !change.is_by_client());
+        // Clients have other rules.
+        let is_operators = pending.is_none_or(|change| !change.is_by_client());
         // An operator can force a removal, but only on the leader that takes the request.
         let may_be_forced = next
             .voters()

@@ -18,7 +18,6 @@ use core::mem;
 use self::reign::Reign;
 use crate::base::id::{ConnId, NodeId, SessionId};
 use crate::base::time::{Span, Time};
-use crate::config::LEASE_LEVEL;
 use crate::node::{CloseCause, NodeInput, NodeOutput, View};
 use crate::raft::note::Role;
 use crate::request::{NodeRequest, Request};
@@ -166,7 +165,7 @@ impl Leases {
     /// A session gets a reply or an event only under a lease.
     pub(crate) fn check_output(&self, now: Time, view: View<'_>, conn: ConnId) -> Checked {
         let is_allowed = match self.conns.get(&conn).map(|it| it.until) {
-            Some(Time::NEVER) => !has_leases(view) || session_on(view, conn).is_none(),
+            Some(Time::NEVER) => session_on(view, conn).is_none(),
             Some(until) => now < until,
             None => true,
         };
@@ -198,10 +197,6 @@ fn is_disconnected(conn: ConnId, out: &[NodeOutput]) -> bool {
         matches!(output, NodeOutput::Hangup { conn: closed, reason }
             if *closed == conn && !matches!(reason, Closed | AuthFailed | Refused))
     })
-}
-
-fn has_leases(view: View<'_>) -> bool {
-    view.machine().features() >= LEASE_LEVEL
 }
 
 /// The session of a connection, and its timeout.

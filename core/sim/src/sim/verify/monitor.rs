@@ -12,7 +12,6 @@ use super::reasons::Reasons;
 use super::transfers::Transfers;
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
-use crate::config::LEASE_LEVEL;
 use crate::node::{ConnView, NodeInput, NodeOutput, View};
 use crate::raft::note::Role;
 use crate::sim::{Property, Sim, place_of};
@@ -32,8 +31,6 @@ const SLOW_FOR: Span = Span::from_ms(22_000);
 #[derive(Clone)]
 pub(crate) struct Monitor {
     due: Time,
-    /// Since when all members hold leases on sessions.
-    leased_since: Time,
     /// When a clock last jumped. Leases allow for drift only.
     pub(crate) jumped_at: Time,
     /// When the last intervention was made.
@@ -61,10 +58,9 @@ pub(crate) struct Observed {
 }
 
 impl Monitor {
-    pub(crate) const fn new(now: Time, has_leases: bool) -> Self {
+    pub(crate) const fn new(now: Time) -> Self {
         Self {
             due: now,
-            leased_since: if has_leases { Time(0) } else { Time::NEVER },
             jumped_at: Time(0),
             calm_since: now,
             progress: (Index(0), now),
@@ -153,19 +149,9 @@ impl Sim {
         }
     }
 
-    /// Whether all members hold leases on sessions, which `Property::OneHolder` needs.
-    pub(crate) fn has_leases(&self) -> bool {
-        self.monitor.leased_since != Time::NEVER
-    }
-
     /// A member has applied the expiry of a session, so its locks may go to others.
     pub(crate) fn judge_expiry(&mut self, id: NodeId, session: SessionId) {
-        let Monitor {
-            leased_since,
-            jumped_at,
-            ..
-        } = self.monitor;
-        let is_covered = |timeout: Span| leased_since.max(jumped_at) + timeout.times(2) < self.now;
+        let is_covered = |timeout: Span| self.monitor.jumped_at + timeout.times(2) < self.now;
         let ours = self.clients.values().filter_map(|it| it.belief(session));
         let others = self.contenders.iter().filter_map(|it| it.belief(session));
         if let Some((client, _)) = ours.chain(others).find(|(_, timeout)| is_covered(*timeout)) {
@@ -183,15 +169,6 @@ impl Sim {
             return;
         }
         self.monitor.due = self.now + EVERY;
-        let members = || self.running().filter(|view| self.is_counted_on(view.id()));
-        let has_leases = |view: View<'_>| LEASE_LEVEL <= view.machine().features();
-        if self.monitor.leased_since == Time::NEVER
-            && !self.nodes().any(|id| self.is_paused(id))
-            && members().next().is_some()
-            && members().all(has_leases)
-        {
-            self.monitor.leased_since = self.now;
-        }
         let clinging = self.running().find_map(|view| self.clinging(view));
         let lingering = self.running().find_map(lingering);
         for (guarantee, text) in [

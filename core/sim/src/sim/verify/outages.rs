@@ -8,7 +8,7 @@ use alloc::string::String;
 
 use crate::base::id::{ConnId, Index, WriteId};
 use crate::base::time::{Span, Time};
-use crate::config::{LEASE_LEVEL, NodeConfig};
+use crate::config::NodeConfig;
 use crate::node::{CloseCause, NodeInput, NodeOutput, Outage, View};
 use crate::raft::message::Message;
 use crate::raft::note::Role;
@@ -18,8 +18,6 @@ use crate::wire::message::PeerMessage;
 #[derive(Clone, Default)]
 pub(super) struct Outages {
     conns: BTreeMap<ConnId, Conn>,
-    /// Whether the cluster had leases when the step started.
-    has_leases: bool,
     /// The last step after which the member knew a leader, and the last after which it was ready.
     led_at: Time,
     ready_at: Time,
@@ -102,7 +100,6 @@ impl Outages {
             }
         }
         self.commits.retain(|(index, _)| *index > view.applied());
-        self.has_leases = view.machine().features() >= LEASE_LEVEL;
         if view.leader().is_some() {
             self.led_at = now;
         }
@@ -118,9 +115,7 @@ impl Outages {
     /// For how long a short outage must not close a connection.
     pub(super) fn grace(&self, conn: ConnId, config: &NodeConfig) -> Span {
         match self.conns.get(&conn) {
-            Some(conn) if conn.is_zookeeper && self.has_leases => {
-                Span(conn.timeout.0 / 3).min(config.outage_grace)
-            }
+            Some(conn) if conn.is_zookeeper => Span(conn.timeout.0 / 3).min(config.outage_grace),
             _ => Span(0),
         }
     }

@@ -74,7 +74,7 @@ impl Transfers {
 
     /// Checks the step that has just ended.
     pub(crate) fn check_step(&mut self, view: View<'_>, out: &[NodeOutput]) -> Result<(), String> {
-        if view.role() != Role::Leader || !view.settings().waits_for_slow_disks {
+        if view.role() != Role::Leader {
             return Ok(());
         }
         if self.term != view.term() {

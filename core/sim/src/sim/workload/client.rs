@@ -14,7 +14,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
-use otterkeeper_node::internal::expect_slow_replies;
 
 use self::application::Application;
 use self::interventions::Intent;
@@ -70,7 +69,6 @@ pub(crate) struct Start {
     pub(crate) read_only: bool,
     /// Whether the client repeats the requests that a lost connection left without a reply.
     pub(crate) repeat: bool,
-    pub(crate) slow_replies: bool,
     pub(crate) flaw: Option<Flaw>,
     pub(crate) now: Time,
     pub(crate) rng: Rng,
@@ -95,7 +93,6 @@ pub(crate) struct Client {
     id: ClientId,
     servers: Vec<NodeId>,
     config: ClientConfig,
-    slow_replies: bool,
     core: client::Client,
     /// Draws the seeds of the core's clients, one for each session after a close.
     rng: Rng,
@@ -149,7 +146,6 @@ impl Client {
             timeout_ms,
             read_only,
             repeat,
-            slow_replies,
             flaw,
             now,
             mut rng,
@@ -167,15 +163,11 @@ impl Client {
             // A simulated cluster has at most nine members.
             ..ClientConfig::new(servers.len() as u32)
         };
-        let mut core = client::Client::new(config, rng.next_u64(), now);
-        if slow_replies {
-            expect_slow_replies(&mut core);
-        }
+        let core = client::Client::new(config, rng.next_u64(), now);
         Self {
             id,
             servers,
             config,
-            slow_replies,
             core,
             rng,
             conn: None,
@@ -411,9 +403,6 @@ impl Client {
     /// Begins another session, without what the client knew of the one before.
     fn begin_anew(&mut self, context: &ClientContext<'_>) {
         self.core = client::Client::new(self.config, self.rng.next_u64(), context.now);
-        if self.slow_replies {
-            expect_slow_replies(&mut self.core);
-        }
         self.persistent.clear();
         if let Some(worker) = &mut self.worker {
             worker.begin_anew();

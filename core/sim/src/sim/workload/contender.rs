@@ -396,7 +396,7 @@ impl Sim {
                 }
             }
         }
-        if 1 < self.contenders.iter().filter(|it| it.holds()).count() && self.has_leases() {
+        if 1 < self.contenders.iter().filter(|it| it.holds()).count() {
             let text = format!("client {id} and another are both connected and hold the lock");
             self.breach(Property::OneHolder, text);
         }

@@ -165,6 +165,7 @@ impl Sim {
         };
         let image = SnapshotImage::of_empty_tree(
             self.first_members(NodeId(1)),
+            self.config.level,
             self.config.node.max_depth,
             last,
             self.now,

@@ -130,7 +130,7 @@ mod tests {
     }
 
     fn pieces() -> impl Iterator<Item = Vec<u8>> {
-        sample(4).into_iter()
+        sample().into_iter()
     }
 
     #[test]

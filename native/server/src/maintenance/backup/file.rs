@@ -37,14 +37,14 @@ pub(super) mod tests {
     use super::*;
 
     /// A backup of several pieces.
-    pub(in crate::maintenance::backup) fn sample(level: u32) -> Vec<Vec<u8>> {
+    pub(in crate::maintenance::backup) fn sample() -> Vec<Vec<u8>> {
         let own = Configuration::of_voters(vec![NodeId(1)]).members()[0].clone();
         let data = Inheritance::new(
             Machine::of_stored([1; 32], 10, []),
             LogId::default(),
             Time(0),
         );
-        let (meta, machine) = data.at_level(level).found(own, [2; 32], Time(1));
+        let (meta, machine) = data.found(own, [2; 32], Time(1));
         let mut encoder = Encoder::new(meta);
         machine
             .parts(20)
@@ -54,18 +54,16 @@ pub(super) mod tests {
 
     #[test]
     fn every_cut_and_every_changed_byte_is_noticed() {
-        for (level, magic) in [(3, b"OTTERSN1"), (4, b"OTTERSN2")] {
-            let whole = sample(level).concat();
-            assert!(whole.starts_with(magic));
-            verify(&whole[..]).unwrap();
-            assert!(verify(&[&whole[..], &[0]].concat()[..]).is_err());
-            for at in 0..whole.len() {
-                assert!(verify(&whole[..at]).is_err(), "cut at {at}");
-                let mut changed = whole.clone();
-                // This also turns each version into the other.
-                changed[at] ^= 3;
-                assert!(verify(&changed[..]).is_err(), "changed at {at}");
-            }
+        let whole = sample().concat();
+        assert!(whole.starts_with(b"OTTERSN2"));
+        verify(&whole[..]).unwrap();
+        assert!(verify(&[&whole[..], &[0]].concat()[..]).is_err());
+        for at in 0..whole.len() {
+            assert!(verify(&whole[..at]).is_err(), "cut at {at}");
+            let mut changed = whole.clone();
+            // This also turns version 2 into version 1.
+            changed[at] ^= 3;
+            assert!(verify(&changed[..]).is_err(), "changed at {at}");
         }
     }
 }

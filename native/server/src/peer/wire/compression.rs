@@ -1,4 +1,4 @@
-//! Compresses snapshot parts between members, from the same feature level on as in files.
+//! Compresses snapshot parts between members.
 //!
 //! Version 2 of a peer message is the byte 2, then a version 1 message as a raw Snappy block.
 
@@ -6,7 +6,6 @@ use bytes::Bytes;
 use otterkeeper_node::raft::message::Message as RaftMessage;
 use otterkeeper_node::wire::WireError;
 use otterkeeper_node::wire::message::PeerMessage;
-use otterkeeper_node::wire::snapshot::may_compress;
 use snap::raw::{Decoder, Encoder, decompress_len};
 
 use crate::storage::snapshots::file::MAX_EXPANSION;
@@ -15,28 +14,15 @@ const COMPRESSED: u8 = 2;
 /// Compressing a longer message would stall the node's thread.
 const MAX_BYTES: usize = 2 << 20;
 
-#[derive(Default)]
-pub(in crate::peer) struct Compressor {
-    is_allowed: bool,
-}
-
-impl Compressor {
-    /// The bytes to send for `message`, whose version 1 encoding is `plain`.
-    pub(in crate::peer) fn compress(&mut self, message: &PeerMessage, plain: Bytes) -> Bytes {
-        let PeerMessage::Raft(RaftMessage::SnapshotPart { cursor, bytes, .. }) = message else {
-            return plain;
-        };
-        // Only a snapshot's first part contains the feature level.
-        if cursor.is_empty() {
-            self.is_allowed = may_compress(bytes);
-        }
-        if !self.is_allowed || plain.len() > MAX_BYTES {
-            return plain;
-        }
-        match Encoder::new().compress_vec(&plain) {
-            Ok(block) if block.len() < plain.len() => [&[COMPRESSED], &block[..]].concat().into(),
-            _ => plain,
-        }
+/// The bytes to send for `message`, whose version 1 encoding is `plain`.
+pub(in crate::peer) fn compress(message: &PeerMessage, plain: Bytes) -> Bytes {
+    let is_part = matches!(message, PeerMessage::Raft(RaftMessage::SnapshotPart { .. }));
+    if !is_part || plain.len() > MAX_BYTES {
+        return plain;
+    }
+    match Encoder::new().compress_vec(&plain) {
+        Ok(block) if block.len() < plain.len() => [&[COMPRESSED], &block[..]].concat().into(),
+        _ => plain,
     }
 }
 
@@ -56,27 +42,24 @@ pub(in crate::peer) fn decompress(received: Bytes) -> Result<Bytes, WireError> {
 #[cfg(test)]
 mod tests {
     use otterkeeper_node::base::id::{LogId, Term};
-    use otterkeeper_node::service::machine::Machine;
     use otterkeeper_node::wire::encode_peer_message;
 
     use super::*;
 
     #[test]
-    fn parts_stay_plain_at_an_old_feature_level() {
-        let machine = Machine::of_stored([1; 32], 10, []);
-        let (first, _) = machine.parts(1_000).next().unwrap();
-        let mut compressor = Compressor::default();
-        for (cursor, bytes) in [("", first), ("next", vec![0; 1_000].into())] {
+    fn a_part_is_compressed_only_if_that_shortens_it() {
+        for (length, is_shorter) in [(1, false), (1_000, true)] {
             let message = PeerMessage::Raft(RaftMessage::SnapshotPart {
                 term: Term(1),
                 last: LogId::default(),
-                cursor: cursor.into(),
+                cursor: Bytes::new(),
                 next: None,
-                bytes,
+                bytes: vec![0; length].into(),
             });
             let plain = encode_peer_message(&message);
-            assert_eq!(compressor.compress(&message, plain.clone()), plain);
-            assert_eq!(decompress(plain.clone()), Ok(plain));
+            let sent = compress(&message, plain.clone());
+            assert_eq!(sent != plain, is_shorter);
+            assert_eq!(decompress(sent), Ok(plain));
         }
     }
 

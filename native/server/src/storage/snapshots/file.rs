@@ -6,8 +6,7 @@
 //! ```
 //!
 //! The checksum (CRC-32C) covers the piece's offset in the file, its length and its bytes. The last
-//! piece counts the parts. In version 2, which needs feature level 4, each part is a raw Snappy
-//! block.
+//! piece counts the parts. In version 2, each part is a raw Snappy block. Version 1 is only read.
 
 pub(crate) mod salvage;
 
@@ -20,7 +19,6 @@ use std::thread;
 use bytes::Bytes;
 use otterkeeper_node::node::SnapshotImage;
 use otterkeeper_node::raft::message::SnapshotMeta;
-use otterkeeper_node::wire::snapshot::may_compress;
 
 use crate::storage::wal::layout::{self, put_meta};
 
@@ -76,16 +74,16 @@ pub(crate) struct Encoder {
     /// The bytes and the parts so far.
     pub(super) end: u64,
     pub(super) parts: u32,
-    compressor: Option<Compressor>,
+    compressor: Compressor,
 }
 
 impl Encoder {
-    pub(crate) const fn new(meta: SnapshotMeta) -> Self {
+    pub(crate) fn new(meta: SnapshotMeta) -> Self {
         Self {
             meta,
             end: 0,
             parts: 0,
-            compressor: None,
+            compressor: Compressor::new(),
         }
     }
 
@@ -93,17 +91,13 @@ impl Encoder {
     pub(crate) fn part(&mut self, part: &[u8], is_last: bool) -> Vec<u8> {
         let mut out = Vec::new();
         if self.parts == 0 {
-            self.compressor = may_compress(part).then(Compressor::new);
             out.extend(MAGIC);
-            out.push(self.compressor.as_ref().map_or(PLAIN, |_| COMPRESSED));
+            out.push(COMPRESSED);
             let mut description = Vec::new();
             put_meta(&mut description, Some(&self.meta));
             put_piece(self.end, &description, &mut out);
         }
-        let stored = self
-            .compressor
-            .as_mut()
-            .map_or(part, |it| it.compress(part));
+        let stored = self.compressor.compress(part);
         put_piece(self.end, stored, &mut out);
         self.parts += 1;
         if is_last {

@@ -1,4 +1,4 @@
-//! Raising the feature level while the membership changes.
+//! An operator raises the feature level while the membership changes.
 
 use super::removals::{request, server};
 use super::*;
@@ -24,7 +24,7 @@ fn outcome(mut trio: Trio) -> (Result<(), String>, u32) {
 /// Stops once the change of the far member's address is pending. Members make such changes by
 /// themselves, often right after a rolling restart.
 fn moving(far_delay_ms: Option<u64>) -> Trio {
-    let mut trio = Trio::founded_at(OLD_LEVEL, |_| {});
+    let mut trio = Trio::of(kept_at(OLD_LEVEL, 3));
     trio.delay_ms = [Some(10), Some(10), far_delay_ms];
     let joining = vec![Member {
         replica: ReplicaId(0),
@@ -64,7 +64,7 @@ fn a_brief_change_does_not_hide_the_member_that_is_down() {
 
 #[test]
 fn a_change_that_stays_pending_fails_the_request() {
-    let mut trio = Trio::founded_at(OLD_LEVEL, |_| {});
+    let mut trio = Trio::of(kept_at(OLD_LEVEL, 3));
     request(&mut trio, vec![server(4, MemberRole::Voter)], &[]);
     raise(&mut trio);
     let (result, level) = outcome(trio);
@@ -75,7 +75,7 @@ fn a_change_that_stays_pending_fails_the_request() {
 
 #[test]
 fn a_confirmation_does_not_count_for_a_replacement() {
-    let mut trio = Trio::founded_at(OLD_LEVEL, |_| {});
+    let mut trio = Trio::of(kept_at(OLD_LEVEL, 3));
     // The new member 4 holds the request back until member 3 has confirmed and been replaced.
     request(&mut trio, vec![server(4, MemberRole::Learner)], &[]);
     raise(&mut trio);

@@ -159,7 +159,7 @@ fn a_corrupt_snapshot_is_rejected_until_a_sound_leader_sends_one() {
 #[test]
 fn a_copy_of_the_data_repeats_passwords_only_below_level_5() {
     for (level, repeats) in [(4, true), (5, false)] {
-        let mut original = Alone::founded_at(level, |_| {});
+        let mut original = Alone::of(kept_at(level, 1));
         let (_, earlier, password) = original.open();
         let copy = (original.node().clone(), original.stores[0].clone());
         let (_, session, first) = original.open();

@@ -35,17 +35,15 @@ fn a_target_that_never_caught_up_fails_at_once() {
 
 #[test]
 fn the_nearest_of_equal_successors_is_chosen() {
-    for (prefers_near, successor) in [(true, 3), (false, 2)] {
-        let mut trio = Trio::new(|config| config.prefers_near_successor = prefers_near);
-        trio.delay_ms[FOLLOWER] = Some(40);
-        trio.pass(1_000);
-        // One late answer does not count as distance.
-        trio.delay_ms[FAR] = Some(45);
-        trio.pass(95);
-        trio.delay_ms[FAR] = Some(0);
-        let wish = Admin::Transfer { to: None };
-        trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
-        trio.pass(300);
-        assert_eq!(trio.nodes[LEADER].view().leader(), Some(NodeId(successor)));
-    }
+    let mut trio = Trio::new(|_| {});
+    trio.delay_ms[FOLLOWER] = Some(40);
+    trio.pass(1_000);
+    // One late answer does not count as distance.
+    trio.delay_ms[FAR] = Some(45);
+    trio.pass(95);
+    trio.delay_ms[FAR] = Some(0);
+    let wish = Admin::Transfer { to: None };
+    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    trio.pass(300);
+    assert_eq!(trio.nodes[LEADER].view().leader(), Some(NodeId(3)));
 }

@@ -133,17 +133,6 @@ fn only_the_sessions_that_stay_are_still_reported() {
 }
 
 #[test]
-fn a_cluster_without_leases_gives_no_grace() {
-    let cluster = TestCluster::founded_at(LEASE_LEVEL - 1, 3, |_| {});
-    let mut net = Lossy::with_client(cluster, FOLLOWER);
-    net.connect_zookeeper(ZOOKEEPER, 30_000);
-    net.loses = EVERYTHING;
-    let hangups = net.hangups(2_000);
-    assert_eq!(hangups.len(), 2);
-    assert_eq!(hangups[0].0, hangups[1].0);
-}
-
-#[test]
 fn a_stalled_disk_and_a_lag_wait_for_the_grace_period() {
     for cause in [Outage::DiskStalled, Outage::Behind] {
         let mut net = Lossy::new(|config| config.reserve_wait = Span(0));

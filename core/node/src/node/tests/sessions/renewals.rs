@@ -1,7 +1,6 @@
 //! When the leader confirms a report, and which sessions it refuses.
 
 use super::*;
-use crate::config::END_SESSION_LEVEL;
 
 #[test]
 fn the_latest_report_of_each_member_is_confirmed_once_a_quorum_answers() {
@@ -69,8 +68,8 @@ fn a_closed_session_is_refused() {
     assert_eq!(net.take_confirmations(), [(1, false)]);
 }
 
-fn revoke(level: u32) -> Lossy {
-    let mut net = Lossy::with_client(TestCluster::founded_at(level, 3, |_| {}), FOLLOWER);
+fn revoke() -> Lossy {
+    let mut net = Lossy::new(|_| {});
     let end = NodeInput::EndSession {
         tag: 0,
         session: net.session,
@@ -83,7 +82,7 @@ fn revoke(level: u32) -> Lossy {
 
 #[test]
 fn a_revoked_session_is_refused_and_expires_at_its_old_deadline() {
-    let mut net = revoke(END_SESSION_LEVEL);
+    let mut net = revoke();
     let deadline = net.deadline();
     net.report(FOLLOWER, LEADER, 1);
     net.pass_until(deadline - Span(1));
@@ -91,15 +90,4 @@ fn a_revoked_session_is_refused_and_expires_at_its_old_deadline() {
     assert!(net.is_alive());
     net.pass(20);
     assert!(!net.is_alive());
-}
-
-#[test]
-fn no_session_is_revoked_before_all_members_know_the_command() {
-    for level in [END_SESSION_LEVEL - 2, END_SESSION_LEVEL - 1] {
-        let outputs = revoke(level).cluster.outputs;
-        let [(_, NodeOutput::Done { result, .. })] = &outputs[..] else {
-            panic!("{outputs:?}")
-        };
-        assert!(result.is_err(), "level {level}");
-    }
 }

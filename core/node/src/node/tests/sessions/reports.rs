@@ -81,12 +81,12 @@ fn connections_that_outlast_an_outage_set_no_timer_in_the_past() {
 }
 
 #[test]
-fn pings_and_reads_between_steps_keep_a_session_with_and_without_leases() {
+fn pings_and_reads_between_steps_keep_a_session_and_its_lease() {
     let ping = NodeInput::client(CONN, 0, Request::Ping);
     for heard_from in [ping, NodeInput::Touched { conns: vec![CONN] }] {
-        for level in [LEASE_LEVEL - 1, LEASE_LEVEL] {
+        for level in LEASE_LEVEL..=FEATURE_LEVEL {
             for member in [LEADER, FOLLOWER] {
-                let cluster = TestCluster::founded_at(level, 3, |_| {});
+                let cluster = kept_at(level, 3);
                 let mut net = Lossy::with_client(cluster, member);
                 net.pass(1_000);
                 let (now, deadline) = (net.cluster.now, net.deadline());
@@ -95,29 +95,10 @@ fn pings_and_reads_between_steps_keep_a_session_with_and_without_leases() {
                 let case = format!("level {level}, member {member}");
                 assert!(net.deadline() >= deadline + Span::from_ms(1_000), "{case}");
                 let lease = net.node(member).view().session_lease(CONN);
-                let expected = if level < LEASE_LEVEL {
-                    Time::NEVER
-                } else {
-                    now + LEASE
-                };
-                assert_eq!(lease, Some(expected), "{case}");
+                assert_eq!(lease, Some(now + LEASE), "{case}");
             }
         }
     }
-}
-
-#[test]
-fn existing_sessions_need_a_lease_once_the_cluster_has_them() {
-    let cluster = TestCluster::founded_at(LEASE_LEVEL - 1, 3, |_| {});
-    let mut net = Lossy::with_client(cluster, FOLLOWER);
-    net.loses = CONFIRMATIONS;
-    let (tag, level) = (0, LEASE_LEVEL);
-    net.tell(LEADER, NodeInput::RaiseLevel { tag, level });
-    net.pass(300);
-    assert!(net.lease() < net.cluster.now);
-    net.loses = NOTHING;
-    net.pass(300);
-    assert!(net.lease() > net.cluster.now);
 }
 
 #[test]

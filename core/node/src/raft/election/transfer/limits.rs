@@ -1,5 +1,4 @@
 //! The stages of a leadership transfer and their time limits, which follow the successor's disk.
-//! They apply with `NodeConfig::waits_for_slow_disks`.
 //!
 //! ```text
 //! |-- catching up --|-- the last entries --|-- the successor's vote --|-- the others' votes --|
@@ -40,7 +39,7 @@ impl Raft {
             return;
         };
         let target = leadership.peers.iter().find(|peer| peer.id == transfer.to);
-        let Some(target) = target.filter(|_| self.config.waits_for_slow_disks) else {
+        let Some(target) = target else {
             return;
         };
         // A leader whose disk hangs is about to step down, and cannot wait.
@@ -84,7 +83,7 @@ impl Raft {
 
     /// When a leader with a stalled disk steps down, although its transfer has not ended.
     pub(in crate::raft) fn stalled_transfer_due(&self) -> Time {
-        if self.config.waits_for_slow_disks && self.transfer.is_some() {
+        if self.transfer.is_some() {
             self.stall_due() + self.config.election_max
         } else {
             Time::NEVER
@@ -93,9 +92,7 @@ impl Raft {
 
     /// Gives the election time, because this leader steps down and so refuses nothing any more.
     pub(in crate::raft) fn await_next_leader(&mut self) {
-        if let Some(transfer) = &mut self.transfer
-            && self.config.waits_for_slow_disks
-        {
+        if let Some(transfer) = &mut self.transfer {
             transfer.until = self.now + ELECTION_LIMIT;
         }
     }
@@ -103,9 +100,6 @@ impl Raft {
     /// Postpones the next automatic transfer. The longer this one has refused writes, the longer
     /// the pause, so that a leader which cannot hand over still accepts writes most of the time.
     pub(super) fn back_off_after(&mut self, failed: &LeadershipTransfer) {
-        if !self.config.waits_for_slow_disks {
-            return;
-        }
         let refused = self.now.since(failed.refuses_since.unwrap_or(self.now));
         let cost = refused.min(REFUSAL_LIMIT).max(self.config.election_max);
         let failures = self.transfer_retry.failures.min(PAUSE_FACTORS.len() - 1);

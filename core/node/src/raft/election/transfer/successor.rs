@@ -19,9 +19,7 @@ pub(in crate::raft) struct Repeats {
 
 impl Raft {
     pub(super) fn wait_for_slow_voters(&mut self) {
-        if let State::Candidate(ballot) = &mut self.state
-            && self.config.waits_for_slow_disks
-        {
+        if let State::Candidate(ballot) = &mut self.state {
             ballot.repeats = Some(Repeats {
                 next: self.now + self.config.heartbeat,
                 until: self.now + LONGEST,

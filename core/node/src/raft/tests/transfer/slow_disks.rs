@@ -1,16 +1,16 @@
-//! Transfers with `NodeConfig::waits_for_slow_disks`.
+//! Transfers to a member whose disk is slow.
 
 use super::*;
 
 impl Net {
     /// Three members, of which the first leads. The disk of the second syncs only on request.
     fn with_slow_member() -> Self {
-        let patient = |node| {
+        let with_leases = |node| {
             let mut config = config(node, 3);
-            (config.waits_for_slow_disks, config.lease_reads) = (true, true);
+            config.lease_reads = true;
             config
         };
-        let mut net = Self::of((1..=3).map(patient).collect());
+        let mut net = Self::of((1..=3).map(with_leases).collect());
         net.elect(1);
         net.disk(2).frozen = true;
         net
@@ -57,7 +57,7 @@ fn writes_are_refused_for_twice_the_sync_time_within_bounds() {
         assert!(net.raft(1).lease().is_some());
         assert_eq!(net.transfer(1, Some(2)), Ok(()));
         assert_eq!(net.refused_ms(), limit_ms);
-        assert!(net.raft(1).transfer_may_succeed());
+        assert!(net.raft(1).last_attempt.may_succeed);
         net.heartbeat(1);
         assert_eq!(net.raft(1).lease(), None, "the target may still win");
         net.propose(1);

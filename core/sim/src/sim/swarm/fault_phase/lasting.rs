@@ -113,7 +113,7 @@ impl FaultPhase<'_> {
         }
         let clings = |view: View<'_>| match fault {
             // Only a lease shows that the leader does not hear this member.
-            Lasting::Mute | Lasting::LateAndMute => serves(view) && self.sim.has_leases(),
+            Lasting::Mute | Lasting::LateAndMute => serves(view),
             Lasting::CutOff | Lasting::Deaf | Lasting::HungAndCutOff => {
                 serves(view) || view.leader().is_some()
             }

@@ -79,7 +79,6 @@ impl FaultPhase<'_> {
         let settings = self.sim.settings();
         let is_suited = settings.has_server_options()
             && settings.node.outage_grace == GRACE
-            && self.sim.has_leases()
             && self.voters.len() >= 3;
         is_suited.then_some(trouble)
     }

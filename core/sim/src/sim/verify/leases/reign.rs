@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{Checked, has_leases, timeout_of};
+use super::{Checked, timeout_of};
 use crate::base::id::{Index, NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::node::{NodeOutput, View};
@@ -22,8 +22,6 @@ pub(super) struct Reign {
     inherited: Index,
     /// The last entry that was checked.
     checked: Index,
-    /// Whether the cluster had leases before this step.
-    had_leases: bool,
     /// The heartbeat rounds that no quorum has answered yet, oldest first.
     open_rounds: VecDeque<Round>,
     /// The last round that a quorum has answered.
@@ -66,7 +64,6 @@ impl Reign {
             since: now,
             inherited,
             checked: inherited,
-            had_leases: false,
             open_rounds: VecDeque::new(),
             confirmed: Round::default(),
             answered: BTreeMap::new(),
@@ -133,7 +130,6 @@ impl Reign {
                 self.check_answer(view, (to, *number), refused)?;
             }
         }
-        self.had_leases = has_leases(view);
         if self.renewed.len() as u64 > 2 * view.machine().session_count() {
             let lives = |id: &SessionId| view.machine().session(*id).is_some();
             self.renewed.retain(|id, _| lives(id));
@@ -248,7 +244,7 @@ impl Reign {
         let is_current = view.machine().session(session).map(|it| it.epoch) == Some(idle.epoch);
         let renewed = self.renewed.get(&session).copied().unwrap_or_default();
         let silence = now.since(renewed.max(self.since));
-        if self.had_leases && is_current && silence < lifetime(view, session) {
+        if is_current && silence < lifetime(view, session) {
             return Err(format!(
                 "proposed the expiry of session {session} only {} ms after its renewal or the \
                  election, instead of {} ms",
