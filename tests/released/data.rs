@@ -26,7 +26,7 @@ use otterkeeper_tests::process::{
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
-use super::{path, text, unpack};
+use super::{LEVEL, path, text, unpack, wait_for_level};
 use crate::security::administrators::TOKEN;
 use crate::server::lifecycle::wait_for_state;
 
@@ -124,6 +124,7 @@ impl Fixture {
             cluster.run_with(number, |command| command.current_dir(&folder));
         }
         for number in members {
+            wait_for_level(cluster, number, LEVEL);
             wait_for_state(cluster, number, "member");
             self.assert_served_by(cluster, number);
         }
@@ -401,6 +402,7 @@ fn restore(archive: &str, source: &Fixture) {
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     cluster.wait(0);
+    wait_for_level(&cluster, 0, LEVEL);
     assert_restored(&cluster.member(0).http, source);
 }
 

@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::thread::spawn;
 
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, binary, wait_until};
-use serde_json::{Value, json};
+use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
+use serde_json::Value;
 use tokio::runtime::Builder;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, CreateMode, CreateOptions, Error};
 
-use super::{LEVEL, wait_for_level};
+use super::data::{MIRRORED_0_1_1, RESTORED_0_1_1};
+use super::{LEVEL, unpack, wait_for_level};
 use crate::server::lifecycle::{get, run, wait_for_state};
 use crate::zookeeper::foreign::secured;
 
@@ -141,9 +142,7 @@ fn administer(cluster: &Cluster, members: [usize; 2], load: &Load) {
             Vec::from_iter((0..3).map(|index| report["members"][index]["status"].clone()))
         };
         wait_until("all members are shown", statuses, |statuses| {
-            statuses
-                .iter()
-                .all(|status| status["voters"] == json!([1, 2, 3]))
+            statuses.iter().all(|status| status["state"] == "running")
         });
         let doctor = || operate(cluster, number, "doctor");
         wait_until("all members count", doctor, |findings| {
@@ -170,6 +169,54 @@ fn a_cluster_rolls_to_this_version_and_back() {
         roll(cluster, &[second, leader], binary(), load);
         roll(cluster, &leader_last(cluster), &release(), load);
     });
+}
+
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn a_cluster_at_level_3_serves_throughout_and_rises_once_its_leader_is_upgraded() {
+    let cluster = Cluster::prepare_secure(3, "");
+    unpack("0.1.2/restored/members.tar.gz", cluster.folder());
+    under_load(cluster, |cluster, load| {
+        let [first, second, leader] = leader_last(cluster);
+        roll(cluster, &[first, second], binary(), load);
+        for number in [first, second] {
+            operate(cluster, number, "set /restored upgraded");
+            wait_for_level(cluster, number, 3);
+        }
+        roll(cluster, &[leader], binary(), load);
+        (0..3).for_each(|number| wait_for_level(cluster, number, LEVEL));
+    });
+}
+
+/// Without leases, the release's leader could expire a session that this member still serves.
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn an_upgraded_member_serves_no_session_until_level_1_or_2_is_raised() {
+    for (fixture, level) in [(RESTORED_0_1_1, 1), (MIRRORED_0_1_1, 2)] {
+        let (_ports, mut cluster) = fixture.prepare();
+        cluster.set_binary(&release());
+        cluster.run_all();
+        cluster.wait_all();
+        let [upgraded, ..] = leader_last(&cluster);
+        replace(&mut cluster, upgraded, binary());
+        wait_for_level(&cluster, upgraded, level);
+
+        let server = &cluster.member(upgraded).http;
+        let readiness = || http(server, "GET", "/readyz").unwrap_or_default();
+        wait_until("it names the remedy", readiness, |(status, reason)| {
+            *status == 503 && reason.contains("cluster raise-level")
+        });
+        let refused = otterkeeper(&["create", "/refused", "--server", server]);
+        let reason = String::from_utf8_lossy(&refused.stderr);
+        assert!(
+            !refused.status.success() && reason.contains("cluster raise-level"),
+            "{reason}"
+        );
+
+        run(&cluster, upgraded, "cluster raise-level");
+        wait_for_level(&cluster, upgraded, LEVEL);
+        fixture.assert_served_by(&cluster, upgraded);
+    }
 }
 
 #[test]

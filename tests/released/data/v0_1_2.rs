@@ -14,6 +14,7 @@ use super::{
     assert_counters_and_quota_continue, assert_restored, assert_writes_continue, import_with_quota,
     restore,
 };
+use crate::released::{LEVEL, wait_for_level};
 use crate::security::administrators::assert_locked_down;
 
 const RESTORED: Fixture = Fixture {
@@ -122,7 +123,13 @@ fn swapped_members_keep_their_reading_of_the_files() {
             Process::logged("the member", &mut command)
         });
         for (number, member) in members.iter().enumerate() {
+            wait_for_level(&cluster, number, LEVEL);
             wait_for_success(&["ls", "/", "--server", &cluster.member(number).http]);
+            let identity = homes[number].join("donn\u{e9}es/otterkeeper/identity");
+            let read = || fs::read_to_string(&identity).expect("it has an identity");
+            wait_until("it is rewritten", read, |text| {
+                text.contains(r#""format":3"#)
+            });
             for name in ["dataDir", "java.env"] {
                 let (log, note) = (member.log(), format!("{name} is read as 0.1.2 read it"));
                 assert!(log.contains(&note), "{log}");
@@ -139,6 +146,7 @@ fn members_that_have_taken_over_in_any_release_still_start_under_mirror() {
         let (_ports, mut cluster) = fixture.prepare();
         let _mirrors = [0, 1].map(|number| mirror(&fixture, &cluster, number));
         cluster.run(2);
+        wait_for_level(&cluster, 0, LEVEL);
         fixture.assert_served_by(&cluster, 0);
         let mut session = fixture.resume(&cluster.member(0).http);
         let create = json!({ "op": "create", "path": "/new" });
@@ -156,7 +164,9 @@ pub(super) fn assert_mirror_continues(fixture: &Fixture) {
     let mirror = mirror(fixture, &cluster, 0);
     for number in 1..3 {
         cluster.run(number);
+        wait_for_level(&cluster, number, LEVEL);
     }
+    wait_for_level(&cluster, 0, LEVEL);
     wait_until(
         "it resumes",
         || mirror.log(),
@@ -203,9 +213,11 @@ pub(super) fn assert_serves_once_complete(fixture: &Fixture, source: &Fixture) {
         members["waiting"].as_array().map(Vec::len)
     };
     wait_until("two servers wait", waiting, |count| *count == Some(2));
+    wait_for_level(&cluster, 0, LEVEL);
     assert_eq!(get("/readyz").0, 503);
     wait_for_success(&["cluster", "add", "--server", server]);
     cluster.wait_all();
+    wait_for_level(&cluster, 2, LEVEL);
     assert_restored(&cluster.member(2).http, source);
 }
 

@@ -14,6 +14,7 @@ use super::{
     Fixture, Session, assert_counters_and_quota_continue, assert_restored, assert_writes_continue,
     import_with_quota, restore, text, unpack,
 };
+use crate::released::{LEVEL, wait_for_level};
 use crate::server::lifecycle::{get, run, wait_for_state};
 
 pub(super) const ORDINARY: Fixture = Fixture {
@@ -76,6 +77,7 @@ fn a_mirror_continues_from_each_stage() {
     let _mirror = mirror(&SWITCHING, &cluster, 0);
     for number in 1..3 {
         cluster.run(number);
+        wait_for_level(&cluster, number, LEVEL);
     }
     wait_for_state(&cluster, 0, "switching");
     run(&cluster, 0, "cluster take-over --zookeeper-lost");
@@ -172,6 +174,7 @@ fn an_interrupted_restore_or_recovery_serves_only_once_it_is_repeated() {
         wait_for_success(&words);
         cluster.run(0);
         cluster.wait(0);
+        wait_for_level(&cluster, 0, LEVEL);
         assert_restored(&cluster.member(0).http, &ORDINARY);
     }
 }
@@ -186,4 +189,5 @@ fn a_yield_lasts_until_its_own_cluster_id_undoes_it() {
     cluster.stop(0);
     cluster.run_with(0, |it| it.args(["--cluster-id", id.as_str().unwrap()]));
     run(&cluster, 0, "set /stray kept");
+    wait_for_level(&cluster, 0, LEVEL);
 }
