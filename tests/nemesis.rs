@@ -81,11 +81,11 @@ struct Sums {
 #[test]
 #[ignore = "needs kazoo: cargo xtask test full"]
 fn what_clients_are_told_is_true() {
-    let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
+    let (seconds, seed) = (setting("SECONDS", 30), setting("SEED", 1));
     // The second cluster gets the faults that the first had no time for.
     let mut decks = Deck::all(seed, env::var("OTTERKEEPER_NEMESIS_FAULT").ok().as_deref());
     for members in [3, 5] {
-        if told("MEMBERS", members) == members {
+        if setting("MEMBERS", members) == members {
             torment(members as usize, seconds, seed, &mut decks);
         }
     }
@@ -297,9 +297,11 @@ async fn connect(machines: &Machines) -> Client {
 }
 
 /// A number from the environment.
-fn told(name: &str, otherwise: u64) -> u64 {
-    let told = env::var(format!("OTTERKEEPER_NEMESIS_{name}")).ok();
-    told.and_then(|text| text.parse().ok()).unwrap_or(otherwise)
+fn setting(name: &str, otherwise: u64) -> u64 {
+    let setting = env::var(format!("OTTERKEEPER_NEMESIS_{name}")).ok();
+    setting
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(otherwise)
 }
 
 fn runtime() -> Runtime {

@@ -71,7 +71,7 @@ fn golden_bytes_are_kept() {
         }
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/golden/v1.txt");
-    if env::var_os("GOLDEN").is_some_and(|wish| wish == "rewrite") {
+    if env::var_os("GOLDEN").is_some_and(|request| request == "rewrite") {
         fs::write(&path, &text).expect("golden/v1.txt can be written");
     }
     let golden = fs::read_to_string(&path).expect("golden/v1.txt is there");

@@ -240,7 +240,7 @@ fn incident(archive: &str) -> (Vec<u64>, usize) {
 fn a_record_is_played_again() {
     let text = text("0.1.0/record.txt");
     let record = RunRecord::parse(&text).expect("it is a record");
-    assert_eq!(record.deeds.len(), 95);
+    assert_eq!(record.interventions.len(), 95);
     let (moments, digest) = text.split_once("digest").expect("it ends with one");
     let sim = play(moments).expect("it can be played");
     if is_same_core("0.1.0") {
@@ -352,7 +352,7 @@ fn lessons_are_understood() {
         }
         let sim = sim.as_mut().expect("the first step opens a scene");
         let mut events = Vec::new();
-        step.deeds
+        step.actions
             .iter()
             .for_each(|order| carry_out(sim, order, &mut events));
         let checks = step.checks.iter().map(String::as_str);

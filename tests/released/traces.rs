@@ -94,10 +94,7 @@ fn inputs() -> Vec<NodeInput> {
         NodeInput::Touched { conns: vec![conn] },
         NodeInput::Written(WriteId(4)),
         NodeInput::Saved(SaveId(5)),
-        NodeInput::Admin {
-            tag,
-            wish: Admin::Campaign,
-        },
+        NodeInput::admin(tag, Admin::Campaign),
         NodeInput::ReadyReply {
             conn,
             tag,

@@ -112,7 +112,7 @@ fn history() -> Vec<LogCommand> {
 }
 
 /// A line for each entry: its bytes, and the digest of the state after it.
-fn told(commands: impl Iterator<Item = Vec<u8>>) -> String {
+fn event(commands: impl Iterator<Item = Vec<u8>>) -> String {
     let (mut machine, mut text, mut changes) = (Machine::new(), String::new(), Vec::new());
     for (index, bytes) in (1..).zip(commands) {
         let command = wire::decode_log_command(&bytes).expect("an entry of version 1 can be read");
@@ -128,7 +128,7 @@ fn old_entries_give_the_state_that_they_gave() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/golden/log-v1.txt");
     if env::var("GOLDEN").is_ok_and(|what| what == "rewrite") {
         let commands = history().into_iter();
-        let text = told(commands.map(|command| wire::encode_log_command(&command).to_vec()));
+        let text = event(commands.map(|command| wire::encode_log_command(&command).to_vec()));
         fs::write(&path, text).expect("it can be written");
     }
     let text = fs::read_to_string(&path).expect("it can be read");
@@ -137,7 +137,7 @@ fn old_entries_give_the_state_that_they_gave() {
         let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hexadecimal");
         (0..hex.len()).step_by(2).map(byte).collect()
     });
-    assert_eq!(told(bytes), text);
+    assert_eq!(event(bytes), text);
     assert_eq!(text.lines().count(), history().len());
 }
 

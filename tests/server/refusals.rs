@@ -90,9 +90,9 @@ fn a_full_queue_is_drained_once_its_quota_is_where_the_error_says() {
 struct Listener;
 
 impl Recipe for Listener {
-    type Told = String;
+    type Event = String;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         RecipeStatus::Waiting
     }
 
@@ -102,7 +102,7 @@ impl Recipe for Listener {
 
     fn handle(&mut self, event: &Event, out: &mut Out<String>) {
         if let Event::Watch(event) = event {
-            out.told.push(event.path.clone());
+            out.events.push(event.path.clone());
         }
     }
 }

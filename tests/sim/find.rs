@@ -33,12 +33,12 @@ fn two_leaders_are_found_with_nothing_that_is_not_needed() {
         assert_eq!(leaders(&sim), 2);
         let (drawn, needed) = search.lengths().expect("it was found");
         println!("* two leaders of {nodes}: {drawn} interventions drawn, {needed} needed");
-        assert_eq!(needed, record.deeds.len());
+        assert_eq!(needed, record.interventions.len());
         let goal = Goal::Conditions(vec!["leaders 2".into()]);
         for place in 0..needed {
             let mut less = record.clone();
-            let deeds: &mut Vec<TimedAction> = &mut less.deeds;
-            deeds.remove(place);
+            let interventions: &mut Vec<TimedAction> = &mut less.interventions;
+            interventions.remove(place);
             assert!(
                 lessened(&less, &goal).shortest().is_none(),
                 "{place} is not needed"
@@ -72,7 +72,7 @@ fn the_longest_outage_is_longer_than_that_of_a_usual_crash() {
     let record = search.result().expect("there is such a run");
     let outage = search.outage().expect("it was measured");
     println!("* longest outage {} ms", outage.as_ms());
-    assert_eq!(record.deeds.len(), 1);
+    assert_eq!(record.interventions.len(), 1);
     let election = record.config.node.election_max();
     assert!(election < outage && outage < Span(election.0 * 8));
     let sim = play(&record.script()).expect("it comes to the same digest");

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use otterkeeper_core::scenario::format::{describe, moment};
-use otterkeeper_core::scenario::{self, Lesson, Order, PATIENCE, Progress, Step};
+use otterkeeper_core::scenario::{self, Lesson, Order, Progress, Step, WAIT_LIMIT};
 use otterkeeper_core::sim::{Counterexample, Property, Sim, SimEvent};
 
 #[test]
@@ -47,7 +47,7 @@ fn teach(lesson: &Lesson) -> Result<(), String> {
             sim = scene(lesson, step.scene)?;
         }
         let mut events = Vec::new();
-        let told = |events: &[SimEvent], sim: &Sim| {
+        let transcript = |events: &[SimEvent], sim: &Sim| {
             let start = sim.settings().start;
             let lines = events.iter().filter_map(|event| {
                 let text = describe(&event.what, true)?;
@@ -59,18 +59,21 @@ fn teach(lesson: &Lesson) -> Result<(), String> {
         if !step.is_reading() && is_done(step, &events, &sim)? {
             return Err(format!("{} is done before anything is", step.name));
         }
-        for order in &step.deeds {
+        for order in &step.actions {
             carry_out(&mut sim, order, &mut events).map_err(|wrong| {
-                let told = told(&events, &sim);
-                format!("{}: {order:?}: {wrong}\n{told}", step.name)
+                let transcript = transcript(&events, &sim);
+                format!("{}: {order:?}: {wrong}\n{transcript}", step.name)
             })?;
         }
         if !is_done(step, &events, &sim)? {
             let each = progress(step, &events)?.each(&sim);
             let open = step.checks.iter().zip(each).filter(|(_, holds)| !holds);
             let open: Vec<&String> = open.map(|(check, _)| check).collect();
-            let told = told(&events, &sim);
-            return Err(format!("{}: {open:?} does not hold\n{told}", step.name));
+            let transcript = transcript(&events, &sim);
+            return Err(format!(
+                "{}: {open:?} does not hold\n{transcript}",
+                step.name
+            ));
         }
         println!("{} {}: {} events", lesson.name, step.name, events.len());
         let expected = |broken: &&Counterexample| {
@@ -130,7 +133,7 @@ fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<SimEvent>) -> Result
             events.extend(sim.take_events());
         }
         Order::Until(condition) => {
-            let deadline = sim.now() + PATIENCE;
+            let deadline = sim.now() + WAIT_LIMIT;
             let mut progress = seen([condition.as_str()], events)?;
             while !progress.is_done(sim) {
                 if deadline < sim.now() || !sim.step_event() {
@@ -143,8 +146,8 @@ fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<SimEvent>) -> Result
         }
         Order::Do(line) => {
             let words: Vec<&str> = line.split_whitespace().collect();
-            for deed in scenario::parse_actions(sim, &words)? {
-                sim.intervene(&deed);
+            for action in scenario::parse_actions(sim, &words)? {
+                sim.intervene(&action);
             }
             events.extend(sim.take_events());
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use otterkeeper_core::sim::swarm::simulate_life;
+use otterkeeper_core::sim::swarm::simulate_lifecycle;
 
 use super::swarm::setting;
 
@@ -33,7 +33,7 @@ fn every_lifecycle_keeps_one_history() {
     let (mut states, mut failures) = (BTreeSet::new(), Vec::new());
     let mut missing = EPISODES.to_vec();
     for seed in seeds {
-        let outcome = simulate_life(seed, None);
+        let outcome = simulate_lifecycle(seed, None);
         if only.is_some() {
             println!("{}", outcome.log.join("\n"));
         }
@@ -62,5 +62,5 @@ fn every_lifecycle_keeps_one_history() {
 
 #[test]
 fn a_seed_gives_the_same_lifecycle() {
-    assert_eq!(simulate_life(1, None), simulate_life(1, None));
+    assert_eq!(simulate_lifecycle(1, None), simulate_lifecycle(1, None));
 }

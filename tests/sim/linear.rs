@@ -43,7 +43,7 @@ enum Ask {
 }
 
 #[derive(Clone, PartialEq, Debug)]
-enum Told {
+enum Reported {
     Cell(Option<(u64, u64)>),
     /// The version, and the keys below the key.
     Seen(Option<(u64, Vec<usize>)>),
@@ -55,50 +55,50 @@ enum Told {
 
 impl SequentialSpec for Keeper {
     type Op = Ask;
-    type Ret = Told;
+    type Ret = Reported;
 
-    fn invoke(&mut self, ask: &Ask) -> Told {
+    fn invoke(&mut self, ask: &Ask) -> Reported {
         let steps = match ask {
             Ask::Read(key) => {
                 let cell = self.cells.get(key);
-                return Told::Cell(cell.map(|(value, version, _)| (*value, *version)));
+                return Reported::Cell(cell.map(|(value, version, _)| (*value, *version)));
             }
             Ask::Look(key) => {
                 let cell = self.cells.get(key);
-                return Told::Seen(cell.map(|(_, version, _)| (*version, self.children(*key))));
+                return Reported::Seen(cell.map(|(_, version, _)| (*version, self.children(*key))));
             }
             Ask::End(key) => {
                 let ends = self.cells.get(key).is_some_and(|cell| cell.2);
                 if ends && self.children(*key).is_empty() {
                     self.remove(*key);
                 }
-                return Told::Nothing;
+                return Reported::Nothing;
             }
             Ask::Do(steps) => steps,
         };
         let mut next = self.clone();
-        let mut told = Vec::new();
+        let mut reported = Vec::new();
         for (at, step) in steps.iter().enumerate() {
             match next.step(step) {
-                Ok(result) => told.push(result),
-                Err(why) => return Told::Refused(at, why),
+                Ok(result) => reported.push(result),
+                Err(why) => return Reported::Refused(at, why),
             }
         }
         *self = next;
-        Told::Done(told)
+        Reported::Done(reported)
     }
 
-    fn is_valid_step(&mut self, ask: &Ask, told: &Told) -> bool {
+    fn is_valid_step(&mut self, ask: &Ask, reported: &Reported) -> bool {
         // Any number above the earlier ones is right, so the answer decides.
         let mut asked = ask.clone();
-        if let (Ask::Do(steps), Told::Done(results)) = (&mut asked, told) {
+        if let (Ask::Do(steps), Reported::Done(results)) = (&mut asked, reported) {
             for (step, result) in steps.iter_mut().zip(results) {
                 if let Step::Next { number, .. } = step {
                     *number = *result;
                 }
             }
         }
-        self.invoke(&asked) == *told
+        self.invoke(&asked) == *reported
     }
 }
 
@@ -180,7 +180,7 @@ struct Done<Op, Ret> {
     called: u64,
     returned: Option<u64>,
     asked: Op,
-    told: Ret,
+    reported: Ret,
 }
 
 /// Threads call, the object acts at some moment in between, and threads return; some calls never return.
@@ -205,7 +205,7 @@ fn run<Op: Clone, Ret: Clone>(
                     called: now,
                     returned: None,
                     asked,
-                    told: None,
+                    reported: None,
                 };
                 all.push((done, false));
             }
@@ -214,7 +214,7 @@ fn run<Op: Clone, Ret: Clone>(
                 let (done, acted) = &mut all[*at];
                 if !*acted {
                     *acted = true;
-                    done.told = Some(act(rng, &done.asked));
+                    done.reported = Some(act(rng, &done.asked));
                 } else {
                     done.returned = Some(now);
                     open.remove(&thread);
@@ -224,8 +224,8 @@ fn run<Op: Clone, Ret: Clone>(
     }
     let mut last = Vec::new();
     for (done, _) in all {
-        let told = match (done.told, done.returned) {
-            (Some(told), _) => told,
+        let reported = match (done.reported, done.returned) {
+            (Some(reported), _) => reported,
             // The answer does not matter, because the call has not returned.
             (None, _) => act(rng, &done.asked),
         };
@@ -234,7 +234,7 @@ fn run<Op: Clone, Ret: Clone>(
             called: done.called,
             returned: done.returned,
             asked: done.asked,
-            told,
+            reported,
         });
     }
     last
@@ -259,7 +259,7 @@ where
         let done = &operations[at];
         let taken = match is_call {
             true => tester.on_invoke(done.thread, done.asked.clone()),
-            false => tester.on_return(done.thread, done.told.clone()),
+            false => tester.on_return(done.thread, done.reported.clone()),
         };
         taken.expect("threads do one thing at a time");
     }
@@ -345,13 +345,13 @@ fn registers_are_judged_as_stateright_judges_them() {
         let mut operations = run(rng, count, ask, act);
         if perturbed {
             let at = rng.below(operations.len() as u64) as usize;
-            if let RegisterRet::ReadOk(value) = &mut operations[at].told {
+            if let RegisterRet::ReadOk(value) = &mut operations[at].reported {
                 *value = rng.below(4);
             }
             swap_moments(rng, &mut operations);
         }
         let mine = operations.iter().map(|done| {
-            let what = match (&done.asked, &done.told, done.returned) {
+            let what = match (&done.asked, &done.reported, done.returned) {
                 // A register does not count its writes, so each write makes the znode anew.
                 (RegisterOp::Write(value), _, returned) => {
                     let steps = vec![
@@ -440,7 +440,7 @@ fn tree(rng: &mut Rng, perturbed: bool, ends: bool) -> (bool, bool, String) {
     let mut operations = run(rng, count, |rng| ask(rng, ends), act);
     if perturbed {
         let at = rng.below(operations.len() as u64) as usize;
-        disturb(rng, &mut operations[at].told);
+        disturb(rng, &mut operations[at].reported);
         if rng.chance(300) {
             swap_moments(rng, &mut operations);
         }
@@ -454,7 +454,7 @@ fn tree(rng: &mut Rng, perturbed: bool, ends: bool) -> (bool, bool, String) {
             called: 0,
             returned: None,
             asked: Ask::End(key),
-            told: Told::Nothing,
+            reported: Reported::Nothing,
         });
     }
     let text = format!("{operations:?}");
@@ -462,7 +462,7 @@ fn tree(rng: &mut Rng, perturbed: bool, ends: bool) -> (bool, bool, String) {
 }
 
 /// The keys that an operation makes expirable.
-fn expirables(done: &Done<Ask, Told>) -> Vec<usize> {
+fn expirables(done: &Done<Ask, Reported>) -> Vec<usize> {
     let Ask::Do(steps) = &done.asked else {
         return Vec::new();
     };
@@ -510,15 +510,15 @@ fn step(rng: &mut Rng, ends: bool) -> Step {
     }
 }
 
-fn translated(done: &Done<Ask, Told>) -> Operation {
-    let what = match (&done.asked, &done.told) {
+fn translated(done: &Done<Ask, Reported>) -> Operation {
+    let what = match (&done.asked, &done.reported) {
         (Ask::Read(_) | Ask::Look(_), _) if done.returned.is_none() => Outcome::Unknown(Vec::new()),
-        (Ask::Look(key), Told::Seen(seen)) => Outcome::Look {
+        (Ask::Look(key), Reported::Seen(seen)) => Outcome::Look {
             key: *key,
             version: seen.as_ref().map(|(version, _)| *version),
             children: seen.as_ref().map(|(_, children)| children.clone()),
         },
-        (Ask::Read(key), Told::Cell(seen)) => Outcome::Read {
+        (Ask::Read(key), Reported::Cell(seen)) => Outcome::Read {
             key: *key,
             seen: seen.map(|(value, version)| Cell {
                 value,
@@ -527,8 +527,8 @@ fn translated(done: &Done<Ask, Told>) -> Operation {
             }),
         },
         (Ask::Do(steps), _) if done.returned.is_none() => Outcome::Unknown(steps.clone()),
-        (Ask::Do(steps), Told::Done(results)) => {
-            let told = |(step, result): (&Step, &Option<u64>)| match *step {
+        (Ask::Do(steps), Reported::Done(results)) => {
+            let reported = |(step, result): (&Step, &Option<u64>)| match *step {
                 Step::Set {
                     key,
                     value,
@@ -546,9 +546,9 @@ fn translated(done: &Done<Ask, Told>) -> Operation {
                 },
                 other => other,
             };
-            Outcome::Done(steps.iter().zip(results).map(told).collect())
+            Outcome::Done(steps.iter().zip(results).map(reported).collect())
         }
-        (Ask::Do(steps), Told::Refused(at, why)) => Outcome::Refused {
+        (Ask::Do(steps), Reported::Refused(at, why)) => Outcome::Refused {
             steps: steps.clone(),
             at: *at,
             why: *why,
@@ -563,32 +563,32 @@ fn translated(done: &Done<Ask, Told>) -> Operation {
 }
 
 /// Changes an answer.
-fn disturb(rng: &mut Rng, told: &mut Told) {
-    match told {
-        Told::Cell(Some((value, version))) => match rng.below(3) {
+fn disturb(rng: &mut Rng, reported: &mut Reported) {
+    match reported {
+        Reported::Cell(Some((value, version))) => match rng.below(3) {
             0 => *value = rng.below(5),
             1 => *version = rng.below(3),
-            _ => *told = Told::Cell(None),
+            _ => *reported = Reported::Cell(None),
         },
-        Told::Cell(None) => *told = Told::Cell(Some((rng.below(5), rng.below(2)))),
-        Told::Done(results) => {
+        Reported::Cell(None) => *reported = Reported::Cell(Some((rng.below(5), rng.below(2)))),
+        Reported::Done(results) => {
             for result in results.iter_mut().flatten() {
                 *result = (*result + rng.between(0, 2)).saturating_sub(1).max(1);
             }
         }
-        Told::Seen(Some((version, children))) => match rng.below(3) {
+        Reported::Seen(Some((version, children))) => match rng.below(3) {
             0 => *version = rng.below(2),
             1 if !children.is_empty() => {
                 children.pop();
             }
-            _ => *told = Told::Seen(None),
+            _ => *reported = Reported::Seen(None),
         },
-        Told::Seen(None) => *told = Told::Seen(Some((0, Vec::new()))),
-        Told::Refused(_, why) => {
+        Reported::Seen(None) => *reported = Reported::Seen(Some((0, Vec::new()))),
+        Reported::Refused(_, why) => {
             use Reason::{Absent, Children, There, Version};
             *why = [Absent, There, Version, Children][rng.below(4) as usize];
         }
-        Told::Nothing => {}
+        Reported::Nothing => {}
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use otterkeeper_core::base::id::{Index, NodeId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::recipe::lock::{Kind, LockEvent as LockTold};
+use otterkeeper_core::recipe::lock::{Kind, LockEvent};
 use otterkeeper_core::recipe::{RecipeCommand, RecipeEvent};
 use otterkeeper_core::request::{Request, Response};
 use otterkeeper_core::sim::{
@@ -68,8 +68,8 @@ impl World {
         self.sim.intervene(&SimAction::OpenClient { client, node });
     }
 
-    fn wish(&mut self, client: ClientId, wish: RecipeCommand) {
-        self.sim.intervene(&SimAction::Recipe { client, wish });
+    fn command(&mut self, client: ClientId, command: RecipeCommand) {
+        self.sim.intervene(&SimAction::Recipe { client, command });
     }
 
     /// Connects members again whose time has come.
@@ -96,14 +96,14 @@ impl World {
     }
 
     /// Events of recipes since the last call.
-    fn told(&mut self) -> Vec<(ClientId, RecipeEvent)> {
-        let told = |(client, event)| match event {
-            ClientEvent::Recipe(told) => Some((client, told)),
+    fn events(&mut self) -> Vec<(ClientId, RecipeEvent)> {
+        let event = |(client, event)| match event {
+            ClientEvent::Recipe(event) => Some((client, event)),
             _ => None,
         };
         core::mem::take(&mut self.heard)
             .into_iter()
-            .filter_map(told)
+            .filter_map(event)
             .collect()
     }
 
@@ -112,9 +112,9 @@ impl World {
         let limit = self.sim.now() + Span::from_ms(60_000);
         loop {
             self.step();
-            let output = |(who, told): &(ClientId, RecipeEvent)| *who == client && is(told);
-            if let Some((_, told)) = self.told().into_iter().find(output) {
-                return told;
+            let output = |(who, event): &(ClientId, RecipeEvent)| *who == client && is(event);
+            if let Some((_, event)) = self.events().into_iter().find(output) {
+                return event;
             }
             assert!(self.sim.now() < limit, "nothing is said in a minute");
         }

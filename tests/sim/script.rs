@@ -34,8 +34,8 @@ fn stories() {
         let story = tell(&text, bug);
         if bug.is_some() {
             println!("{}", story.text);
-            let told = story.complaints.iter().map(Complaint::message);
-            println!("{name}:\n  {}", told.collect::<Vec<_>>().join("\n  "));
+            let messages = story.complaints.iter().map(Complaint::message);
+            println!("{name}:\n  {}", messages.collect::<Vec<_>>().join("\n  "));
             continue;
         }
         if !story.complaints.is_empty() {

@@ -139,8 +139,8 @@ impl Run {
                             resumed: false,
                             ..
                         }
-                        | Event::Sure { session } => self.trusted = Some(session),
-                        Event::Unsure { .. } => self.trusted = None,
+                        | Event::Resumed { session } => self.trusted = Some(session),
+                        Event::Suspended { .. } => self.trusted = None,
                         _ => {}
                     }
                     self.events.push((self.sim.now(), event));
@@ -167,9 +167,9 @@ fn a_client_is_sure_while_its_read_waits_and_stays_while_the_reply_arrives() {
     let mut run = Run::start(1);
     run.run_until(run.read_at + DELAY + DELAY);
     let [
-        (doubted, Event::Unsure { .. }),
+        (doubted, Event::Suspended { .. }),
         (_, Event::Done { id: 1, .. }),
-        (_, Event::Sure { .. }),
+        (_, Event::Resumed { .. }),
     ] = run.events[..]
     else {
         panic!("{:?}", run.events);

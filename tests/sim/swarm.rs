@@ -221,8 +221,8 @@ fn print_failure(seed: u64, plan: &str, failure: &Failure) {
 
 /// Prints the last events before a failure.
 fn print_end(start: Time, last: &[SimEvent]) {
-    let lines = env::var("OTTERKEEPER_LINES").map_or(80, |lines| lines.parse().expect("a number"));
-    let told: Vec<String> = last
+    let shown = env::var("OTTERKEEPER_LINES").map_or(80, |lines| lines.parse().expect("a number"));
+    let lines: Vec<String> = last
         .iter()
         .filter_map(|event| {
             let text = describe(&event.what, true)?;
@@ -233,8 +233,9 @@ fn print_end(start: Time, last: &[SimEvent]) {
             ))
         })
         .collect();
-    told.iter()
-        .skip(told.len().saturating_sub(lines))
+    lines
+        .iter()
+        .skip(lines.len().saturating_sub(shown))
         .for_each(|line| println!("{line}"));
 }
 

@@ -19,9 +19,9 @@ pub const MAX_COUNTER: u64 = 1 << 62;
 
 /// Answers that a session keeps, so that a client which repeats a write gets the first answer. This limit and
 /// the next are constants because every replica must keep the same answers.
-pub const KEPT_ANSWERS: usize = otterkeeper_protocol::internal::KEPT_REPLIES;
+pub const KEPT_REPLIES: usize = otterkeeper_protocol::internal::KEPT_REPLIES;
 /// Encoded bytes of the answers that a session keeps for repeated writes.
-pub const KEPT_ANSWER_BYTES: u64 = otterkeeper_protocol::internal::KEPT_REPLY_BYTES;
+pub const KEPT_REPLY_BYTES: u64 = otterkeeper_protocol::internal::KEPT_REPLY_BYTES;
 
 /// The default of [`NodeConfig::batch_wait`] on a server.
 pub const BATCH_WAIT: Span = Span::from_ms(2);

@@ -58,7 +58,7 @@ pub enum What {
         peer: NodeId,
     },
     /// The standing after a step that changed it.
-    Standing(Standing),
+    Status(MemberStatus),
     /// The indexes after a step that changed them.
     Progress(Progress),
     /// A note of the node about itself.
@@ -73,7 +73,7 @@ impl What {
             Self::Received { header, .. }
             | Self::Sent { header, .. }
             | Self::Dropped { header, .. } => header.is_rare(),
-            Self::PeerLost { .. } | Self::Standing(_) => true,
+            Self::PeerLost { .. } | Self::Status(_) => true,
             Self::Progress(_) => false,
             Self::Note(note) => is_rare(note),
         }
@@ -434,8 +434,7 @@ pub const fn empty(term: Term, prev: LogId, at: u64) -> Entry {
 
 /// What a member is in its cluster. It changes in elections, and with each snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[doc(alias = "MemberStatus")]
-pub struct Standing {
+pub struct MemberStatus {
     /// The role.
     pub role: Role,
     /// The term.
@@ -452,7 +451,7 @@ pub struct Standing {
     pub snapshot: Option<Index>,
 }
 
-impl Standing {
+impl MemberStatus {
     /// The standing of a node.
     #[must_use]
     #[inline]

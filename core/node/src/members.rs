@@ -31,14 +31,14 @@ pub struct Member {
     /// operator has named for them. Clients find it in `/zookeeper/config`; empty if it is unknown.
     pub clients: String,
     /// The member's role.
-    pub standing: MemberRole,
+    pub role: MemberRole,
 }
 
 impl Member {
     /// This member in another role.
-    pub(crate) fn with_role(&self, standing: MemberRole) -> Self {
+    pub(crate) fn with_role(&self, role: MemberRole) -> Self {
         Self {
-            standing,
+            role,
             ..self.clone()
         }
     }
@@ -107,7 +107,7 @@ impl Configuration {
             replica: ReplicaId(0),
             address: String::new(),
             clients: String::new(),
-            standing: MemberRole::Voter,
+            role: MemberRole::Voter,
         };
         Self::new(ids.into_iter().map(member).collect())
     }
@@ -138,7 +138,7 @@ impl Configuration {
     #[must_use]
     pub fn is_joint(&self) -> bool {
         let single =
-            |member: &Member| matches!(member.standing, MemberRole::Voter | MemberRole::Learner);
+            |member: &Member| matches!(member.role, MemberRole::Voter | MemberRole::Learner);
         !self.members.iter().all(single)
     }
 
@@ -154,7 +154,7 @@ impl Configuration {
 
     /// The learners, in ascending order.
     pub fn learners(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.with(|standing| standing == MemberRole::Learner)
+        self.with(|role| role == MemberRole::Learner)
     }
 
     /// The next step from this configuration to `target`; `None` on arrival. Neither may be joint. First the
@@ -221,7 +221,7 @@ impl Configuration {
             } else {
                 unknown_replica |= next.replica == ReplicaId(0);
             }
-            let is_single = matches!(next.standing, MemberRole::Voter | MemberRole::Learner);
+            let is_single = matches!(next.role, MemberRole::Voter | MemberRole::Learner);
             if !is_single || !next.id.is_valid() {
                 return Err(BadChange::Invalid);
             }
@@ -268,7 +268,7 @@ impl Configuration {
                 .address
                 .rsplit_once(':')
                 .unwrap_or((&*member.address, "0"));
-            let role = if member.standing.votes() {
+            let role = if member.role.votes() {
                 "participant"
             } else {
                 "observer"
@@ -289,7 +289,7 @@ impl Configuration {
             let replica = member.replica.0;
             hash::of_words(&[
                 member.id.0,
-                member.standing as u64,
+                member.role as u64,
                 replica as u64,
                 (replica >> 64) as u64,
                 hash::of_bytes(member.address.as_bytes()),
@@ -303,12 +303,12 @@ impl Configuration {
     #[must_use]
     pub fn settled(&self) -> Self {
         let stays = self.members.iter().filter_map(|member| {
-            let standing = match member.standing {
+            let role = match member.role {
                 MemberRole::Voter | MemberRole::Incoming => MemberRole::Voter,
                 MemberRole::Learner | MemberRole::Demoted => MemberRole::Learner,
                 MemberRole::Outgoing => return None,
             };
-            Some(member.with_role(standing))
+            Some(member.with_role(role))
         });
         Self::new(stays.collect())
     }
@@ -321,26 +321,26 @@ impl Configuration {
         let stays = target.members.iter().map(|member| {
             let voted = self
                 .member(member.id)
-                .is_some_and(|own| own.standing == MemberRole::Voter);
-            let standing = match (voted, member.standing.votes()) {
+                .is_some_and(|own| own.role == MemberRole::Voter);
+            let role = match (voted, member.role.votes()) {
                 (true, true) => MemberRole::Voter,
                 (true, false) => MemberRole::Demoted,
                 (false, true) => MemberRole::Incoming,
                 (false, false) => MemberRole::Learner,
             };
-            member.with_role(standing)
+            member.with_role(role)
         });
         let leaves = self
             .members
             .iter()
             .filter(|member| target.member(member.id).is_none())
-            .filter(|member| matches!(member.standing, MemberRole::Voter | MemberRole::Outgoing))
+            .filter(|member| matches!(member.role, MemberRole::Voter | MemberRole::Outgoing))
             .map(|member| member.with_role(MemberRole::Outgoing));
         Step::Joint(Self::new(stays.chain(leaves).collect()))
     }
 
     fn with(&self, counts: fn(MemberRole) -> bool) -> impl Iterator<Item = NodeId> + '_ {
-        let counts = move |member: &&Member| counts(member.standing);
+        let counts = move |member: &&Member| counts(member.role);
         self.members.iter().filter(counts).map(|member| member.id)
     }
 }
@@ -387,13 +387,13 @@ mod tests {
     use crate::base::rng::Rng;
     use alloc::vec;
 
-    fn member(id: u64, replica: u128, standing: MemberRole) -> Member {
+    fn member(id: u64, replica: u128, role: MemberRole) -> Member {
         Member {
             id: NodeId(id),
             replica: ReplicaId(replica),
             address: String::new(),
             clients: String::new(),
-            standing,
+            role,
         }
     }
 
@@ -440,9 +440,9 @@ mod tests {
         let mut draw = || {
             let mut members = vec![member(rng.between(1, 5), 9, MemberRole::Voter)];
             for id in 1..=6 {
-                let standing = [MemberRole::Voter, MemberRole::Learner][rng.below(2) as usize];
+                let role = [MemberRole::Voter, MemberRole::Learner][rng.below(2) as usize];
                 if rng.below(2) == 0 {
-                    members.push(member(id, u128::from(rng.below(2)), standing));
+                    members.push(member(id, u128::from(rng.below(2)), role));
                 }
             }
             Configuration::new(members)

@@ -72,6 +72,7 @@ use crate::base::time::Time;
 use crate::config::Flaw;
 use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::raft::halt::REPLACE_MEMBER;
+use crate::raft::message::Vote;
 use crate::raft::{Effect, Raft};
 use crate::request::{Read, Request};
 use crate::service::command::{Change, LogCommand};
@@ -111,7 +112,37 @@ pub struct Node {
 }
 
 impl Node {
-    /// A node that starts with the state on its disk. `entropy` is its only source of randomness.
+    /// Starts a node with the state on its disk. `entropy` is its only source of randomness.
+    ///
+    /// # Errors
+    /// If the disk was never [formatted](Records::format), if `now` is not Unix time, or if the
+    /// image has a gap, a term above the vote's, or a damaged part.
+    pub fn open(
+        config: NodeConfig,
+        boot: Boot,
+        entropy: [u8; 32],
+        now: Time,
+    ) -> Result<Self, BootError> {
+        /// The start of 2020. A clock that counts from a process's or a machine's start is lower.
+        const EARLIEST: Time = Time(1_577_836_800_000_000);
+        if boot.vote == Vote::default() {
+            return Err(BootError(alloc::format!(
+                "the disk of member {} is blank: if the member is new, format it; otherwise it has \
+                 lost its votes and entries, so remove it and add a member with another ID",
+                config.id
+            )));
+        }
+        if now < EARLIEST {
+            return Err(BootError(
+                "the time must be in microseconds since 1970, because TTLs and Stats are dates"
+                    .into(),
+            ));
+        }
+        Self::new(config, boot, entropy, now)
+    }
+
+    /// Like [`Node::open`], but accepts a blank disk and any time. The driver must then recognise
+    /// a lost disk itself, by [`NodeConfig::replica`] and [`View::admits`].
     ///
     /// # Errors
     /// If the image has a gap, a term above the vote's, or a damaged part.

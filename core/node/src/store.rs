@@ -29,10 +29,13 @@ pub struct MemoryStore {
 }
 
 impl MemoryStore {
-    /// An empty store, for a node's first start.
+    /// The store of a new member, to which [`Records::format`] has been written.
     #[must_use]
-    pub fn new() -> Self {
-        Self::default()
+    pub fn format() -> Self {
+        Self {
+            vote: Records::format().vote.unwrap_or_default(),
+            ..Self::default()
+        }
     }
 
     /// Carries out a [`NodeOutput::Write`](crate::node::NodeOutput::Write).

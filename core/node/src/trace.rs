@@ -21,7 +21,6 @@ pub const DIGEST_EVERY: u64 = 64;
 
 /// A recorded run of one or several nodes.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct CallTrace {
     /// The steps of all nodes, in the order in which they happened.
     pub steps: Vec<TraceStep>,
@@ -36,7 +35,6 @@ impl FromIterator<TraceStep> for CallTrace {
 
 /// One recorded event of a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum TraceStep {
     /// The node booted. If it was running before, the earlier process had ended.
     Boot {

@@ -230,7 +230,7 @@ impl Client {
         self.is_unsure
     }
 
-    /// Until when the session certainly exists. Unlike [`Event::Unsure`], this needs no timer.
+    /// Until when the session certainly exists. Unlike [`Event::Suspended`], this needs no timer.
     #[must_use]
     pub fn certain_until(&self) -> Time {
         if self.session == SessionId(0) || self.is_gone() {

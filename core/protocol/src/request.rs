@@ -111,7 +111,7 @@ impl Request {
 /// A write with a sequence number, which makes it safe to retry. A client that loses its connection before the reply
 /// arrives resends the write and receives the original reply.
 ///
-/// A session caches the replies to its most recent writes (`config::KEPT_ANSWERS`). If the reply has been evicted, a
+/// A session caches the replies to its most recent writes (`config::KEPT_REPLIES`). If the reply has been evicted, a
 /// retry fails with [`Error::OutcomeUnknown`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Once {
@@ -161,6 +161,21 @@ pub struct Connect {
     /// its ephemeral znodes are gone by the time the new session opens. Ignored if the session is unknown or the
     /// password is wrong.
     pub replaces: Option<(SessionId, Password)>,
+}
+
+impl Connect {
+    /// Opens a new session with this timeout, in milliseconds.
+    #[must_use]
+    pub const fn new(timeout_ms: u32) -> Self {
+        Self {
+            session: SessionId(0),
+            password: [0; 16],
+            timeout_ms,
+            last_zxid: Index(0),
+            read_only: false,
+            replaces: None,
+        }
+    }
 }
 
 /// A membership change, in the syntax of ZooKeeper's `reconfig`. An empty string means no change.

@@ -404,7 +404,7 @@ impl ClusterView for Sim {
     }
 
     fn recipes(&self, client: ClientId) -> Vec<RecipeView<'_>> {
-        let recipes = self.standings(client);
+        let recipes = self.statuses(client);
         let recipes = recipes.map(|(kind, path, status)| RecipeView {
             kind,
             path,

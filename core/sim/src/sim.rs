@@ -419,12 +419,12 @@ impl Sim {
     }
 
     /// The recipes of a client: kind, path and status of each.
-    pub fn standings(
+    pub fn statuses(
         &self,
         client: ClientId,
     ) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
         let client = self.clients.get(&client);
-        client.into_iter().flat_map(Client::standings)
+        client.into_iter().flat_map(Client::statuses)
     }
 
     /// The job that a client took last, or the values of the settings that it read last.
@@ -544,8 +544,7 @@ impl Sim {
         if let End::Node(id) = flight.to
             && self.member(id).is_none_or(|member| !member.is_up())
         {
-            if let (&PacketBody::Open { conn }, End::Client(client)) = (&flight.cargo, flight.from)
-            {
+            if let (&PacketBody::Open { conn }, End::Client(client)) = (&flight.body, flight.from) {
                 let end = PacketBody::End { conn, reason: None };
                 self.net.member_sends(self.now, id, client, end);
             }
@@ -556,18 +555,18 @@ impl Sim {
             from: flight.from,
             to: flight.to,
             sent: flight.sent,
-            cargo: flight.cargo.clone(),
+            body: flight.body.clone(),
         });
         match flight.to {
             End::Node(id) => self.arrive_at_node(id, flight),
             End::Client(id) => {
-                if let PacketBody::End { conn, .. } = &flight.cargo {
+                if let PacketBody::End { conn, .. } = &flight.body {
                     self.net.forget(*conn);
                 }
                 match self.contender(id) {
-                    Some(place) => self.run_contender(place, Some(flight.cargo)),
-                    None if id == guests::GUEST => self.for_guests.push(flight.cargo),
-                    None => self.with_client(id, |it, context| it.arrive(context, flight.cargo)),
+                    Some(place) => self.run_contender(place, Some(flight.body)),
+                    None if id == guests::GUEST => self.for_guests.push(flight.body),
+                    None => self.with_client(id, |it, context| it.arrive(context, flight.body)),
                 }
             }
         }
@@ -582,7 +581,7 @@ impl Sim {
             to: flight.to,
             sent: flight.sent,
             at_per_mille: (at * 1_000 / way) as u32,
-            cargo: flight.cargo,
+            body: flight.body,
             why,
         });
     }

@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::dial::NoConnection;
-use crate::error::{CLOSED, ClientError, ConnectError, UNEXPECTED, culprit, why};
+use crate::error::{Attempt, CLOSED, ClientError, UNEXPECTED, culprit, why};
 use crate::events::Events;
 use crate::lease::Lease;
 use crate::options::ConnectOptions;
@@ -63,14 +63,8 @@ impl Client {
     /// reached its connection limit, has a full disk or is part of a mirror. Otherwise fails if no server has a leader
     /// within [`ConnectOptions::connect_timeout`].
     pub async fn connect(options: ConnectOptions) -> Result<Self, ClientError> {
-        Ok(Self::open(options).await?)
-    }
-
-    /// Like [`Client::connect`], with a more precise error.
-    #[doc(hidden)]
-    pub async fn open(options: ConnectOptions) -> Result<Self, ConnectError> {
         if options.servers.is_empty() {
-            return Err(ConnectError::Unreachable(Vec::new()));
+            return Err(ClientError::Unreachable(Vec::new()));
         }
         let servers: Arc<[String]> = options.servers.into();
         let (orders, inbox) = mpsc::unbounded_channel();
@@ -157,7 +151,9 @@ impl Client {
     #[doc(hidden)]
     #[must_use]
     pub fn closed(&self) -> ClientError {
-        self.attachment().failure.map_or(CLOSED, ClientError::Lost)
+        self.attachment()
+            .failure
+            .map_or(CLOSED, ClientError::Closed)
     }
 
     pub(crate) fn bad_arguments(&self, path: &str, cause: &str) -> ClientError {
@@ -223,14 +219,14 @@ impl Client {
             let order = Order::Call(request.clone(), Asker::Call(sender));
             self.orders.send(order).map_err(|_| self.closed())?;
             match timeout_at(limit, outcome).await {
-                Err(_) => return Err(ClientError::Unanswered(why_silent(&request))),
+                Err(_) => return Err(ClientError::OutcomeUnknown(why_silent(&request))),
                 Ok(Err(_)) => return Err(self.closed()),
                 Ok(Ok(Outcome::Answered(reply))) => return Ok(reply),
                 Ok(Ok(_)) if self.attachment().failure.is_some() => return Err(self.closed()),
-                Ok(Ok(Outcome::Unsent)) => return Err(ClientError::Expired),
+                Ok(Ok(Outcome::Unsent)) => return Err(ClientError::SessionExpired),
                 Ok(Ok(Outcome::Unknown)) if reads => {}
                 Ok(Ok(Outcome::Unknown)) => {
-                    return Err(ClientError::Unanswered("the session has ended"));
+                    return Err(ClientError::OutcomeUnknown("the session has ended"));
                 }
             }
         }
@@ -460,12 +456,12 @@ async fn first_session(
     servers: &[String],
     mut tried: mpsc::UnboundedReceiver<Trial>,
     limit: Duration,
-) -> Result<(), ConnectError> {
+) -> Result<(), ClientError> {
     let limit = Instant::now() + limit;
     // The latest setback at each server, in the order of the first attempts.
     let mut setbacks: Vec<(String, Setback)> = Vec::new();
     while let Ok(trial) = timeout_at(limit, tried.recv()).await {
-        let Err((server, setback)) = trial.ok_or(ConnectError::Closed)? else {
+        let Err((server, setback)) = trial.ok_or(CLOSED)? else {
             return Ok(());
         };
         match setbacks.iter_mut().find(|(known, _)| *known == server) {
@@ -491,12 +487,13 @@ async fn first_session(
             }
         };
         is_answered |= matches!(why, NoConnection::Answered(_));
-        failed.push((server, why.to_string()));
+        let cause = why.into_cause();
+        failed.push(Attempt { server, cause });
     }
     Err(match (leaderless.is_empty(), failed.is_empty()) {
-        (true, false) if is_answered => ConnectError::Rejected(failed),
-        (true, false) => ConnectError::Unreachable(failed),
-        (true, true) => ConnectError::Leaderless(servers.to_vec()),
-        (false, _) => ConnectError::Leaderless(leaderless),
+        (true, false) if is_answered => ClientError::Rejected(failed),
+        (true, false) => ClientError::Unreachable(failed),
+        (true, true) => ClientError::Leaderless(servers.to_vec()),
+        (false, _) => ClientError::Leaderless(leaderless),
     })
 }

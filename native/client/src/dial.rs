@@ -9,12 +9,10 @@ pub(crate) mod resolver;
 use core::fmt;
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use tokio::net::TcpStream;
 use tokio_tungstenite::MaybeTlsStream;
-
-/// Begins the reasons for which a server that answers did not accept a connection.
-pub(crate) const ANSWERED: &str = "it replied: ";
 
 /// Why there is no connection to a server.
 #[derive(Clone, Debug)]
@@ -22,14 +20,27 @@ pub(crate) enum NoConnection {
     /// The server runs, and turned the client away.
     Answered(String),
     /// Nothing answered, or not as a server would.
-    Failed(String),
+    Failed(Arc<io::Error>),
+}
+
+impl NoConnection {
+    pub(crate) fn failed(why: impl fmt::Display) -> Self {
+        Self::Failed(Arc::new(io::Error::other(why.to_string())))
+    }
+
+    pub(crate) fn into_cause(self) -> Arc<io::Error> {
+        match self {
+            Self::Answered(_) => Arc::new(io::Error::other(self)),
+            Self::Failed(cause) => cause,
+        }
+    }
 }
 
 impl fmt::Display for NoConnection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Answered(why) => write!(f, "{ANSWERED}{why}"),
-            Self::Failed(why) => f.write_str(why),
+            Self::Answered(why) => write!(f, "it replied: {why}"),
+            Self::Failed(cause) => cause.fmt(f),
         }
     }
 }
@@ -111,7 +122,7 @@ async fn encrypt(
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
     let (config, flaw) = pem::config(tls).map_err(|error| flaws::failed(&error))?;
-    let connector = tokio_rustls::TlsConnector::from(std::sync::Arc::new(config));
+    let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
     let handshake = async {
         let mut stream = connector.connect(name, stream).await?;
         if flaw.is_some() {

@@ -1,9 +1,8 @@
 //! Client errors and their messages.
 
 use core::fmt;
-use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Arc;
 
 use otterkeeper_protocol::internal::no_room_for_claims;
 use otterkeeper_protocol::request::{CloseReason, Error, Op};
@@ -11,17 +10,20 @@ use otterkeeper_protocol::service::path;
 
 /// An error returned by the client. Use [`ClientError::kind`] to match on the cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum ClientError {
-    /// No server accepted the connection. Contains each server's address and the reason.
-    Unreachable(Vec<(String, String)>),
+    /// No server answered.
+    Unreachable(Vec<Attempt>),
+    /// No server accepted the connection, but at least one is running.
+    Rejected(Vec<Attempt>),
     /// These servers accepted the connection, but had no leader before the timeout.
     Leaderless(Vec<String>),
     /// The client is closed, or could not read a reply.
-    Lost(&'static str),
+    Closed(&'static str),
     /// The session ended or the request timed out before a reply arrived. A write may have been applied.
-    Unanswered(&'static str),
+    OutcomeUnknown(&'static str),
     /// The session expired before the request was sent. Nothing was changed.
-    Expired,
+    SessionExpired,
     /// The server returned this error for the znode at this path. If the error has several possible causes,
     /// [`Client::cause`](crate::Client::cause) returns the one that applies.
     Refused(Error, String),
@@ -50,45 +52,27 @@ pub enum ErrorKind<'a> {
     },
 }
 
-/// Why [`Client::open`](crate::Client::open) failed. [`ClientError`] cannot tell the first two cases apart.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum ConnectError {
-    /// No server answered. Contains each server's address and the reason.
-    Unreachable(Vec<(String, String)>),
-    /// No server accepted the connection, but at least one is running. Contains each server's address and the reason.
-    Rejected(Vec<(String, String)>),
-    /// These servers accepted the connection, but had no leader before the timeout.
-    Leaderless(Vec<String>),
-    /// The client's background task has ended.
-    Closed,
+/// A failed attempt to connect to one server.
+#[derive(Clone, Debug)]
+pub struct Attempt {
+    /// The server, as `HOST:PORT`.
+    pub server: String,
+    /// Why it failed.
+    pub cause: Arc<io::Error>,
 }
 
-impl From<ConnectError> for ClientError {
-    fn from(error: ConnectError) -> Self {
-        match error {
-            ConnectError::Unreachable(tried) | ConnectError::Rejected(tried) => {
-                Self::Unreachable(tried)
-            }
-            ConnectError::Leaderless(servers) => Self::Leaderless(servers),
-            ConnectError::Closed => CLOSED,
-        }
+impl PartialEq for Attempt {
+    fn eq(&self, other: &Self) -> bool {
+        self.server == other.server && self.cause.to_string() == other.cause.to_string()
     }
 }
 
-impl fmt::Display for ConnectError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreachable(tried) => f.write_str(&attempts("no server can be reached", tried)),
-            _ => ClientError::from(self.clone()).fmt(f),
-        }
-    }
-}
+impl Eq for Attempt {}
 
-impl core::error::Error for ConnectError {}
-
-fn attempts(summary: &str, tried: &[(String, String)]) -> String {
-    let tried = tried.iter().map(|(server, why)| format!("{server}: {why}"));
+fn attempts(summary: &str, tried: &[Attempt]) -> String {
+    let tried = tried
+        .iter()
+        .map(|Attempt { server, cause }| format!("{server}: {cause}"));
     match &tried.collect::<Vec<_>>()[..] {
         [] => "no server was specified".into(),
         tried => format!("{summary} ({})", tried.join("; ")),
@@ -96,14 +80,14 @@ fn attempts(summary: &str, tried: &[(String, String)]) -> String {
 }
 
 /// The error of every call on a closed client.
-pub const CLOSED: ClientError = ClientError::Lost("the client is closed");
+pub(crate) const CLOSED: ClientError = ClientError::Closed("the client is closed");
 pub(crate) const UNEXPECTED: ClientError =
-    ClientError::Lost("the server sent a reply that this client cannot read");
+    ClientError::Closed("the server sent a reply that this client cannot read");
 
 impl ClientError {
     pub(crate) fn of_recipe(error: Error, path: String) -> Self {
         if error == Error::OutcomeUnknown {
-            Self::Unanswered("the session has ended")
+            Self::OutcomeUnknown("the session has ended")
         } else {
             Self::Refused(error, path)
         }
@@ -113,11 +97,11 @@ impl ClientError {
     #[must_use]
     pub fn kind(&self) -> ErrorKind<'_> {
         match self {
-            Self::Unreachable(_) => ErrorKind::Unreachable,
+            Self::Unreachable(_) | Self::Rejected(_) => ErrorKind::Unreachable,
             Self::Leaderless(_) => ErrorKind::Leaderless,
-            Self::Lost(_) => ErrorKind::Closed,
-            Self::Unanswered(_) => ErrorKind::OutcomeUnknown,
-            Self::Expired => ErrorKind::SessionExpired,
+            Self::Closed(_) => ErrorKind::Closed,
+            Self::OutcomeUnknown(_) => ErrorKind::OutcomeUnknown,
+            Self::SessionExpired => ErrorKind::SessionExpired,
             Self::Refused(error, path) => ErrorKind::Server {
                 source: *error,
                 path,
@@ -129,7 +113,8 @@ impl ClientError {
 impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unreachable(tried) => {
+            Self::Unreachable(tried) => f.write_str(&attempts("no server can be reached", tried)),
+            Self::Rejected(tried) => {
                 f.write_str(&attempts("no server accepted the connection", tried))
             }
             Self::Leaderless(servers) => write!(
@@ -137,12 +122,12 @@ impl fmt::Display for ClientError {
                 "{} answers but has no leader: a majority of the members must be running and able to reach each other",
                 servers.join(", ")
             ),
-            Self::Lost(why) => write!(f, "the connection was lost: {why}"),
-            Self::Unanswered(why) => write!(
+            Self::Closed(why) => write!(f, "the connection was lost: {why}"),
+            Self::OutcomeUnknown(why) => write!(
                 f,
                 "no reply: {why}; a change may have been applied, so check before retrying"
             ),
-            Self::Expired => {
+            Self::SessionExpired => {
                 f.write_str("the session has expired, and nothing was changed; try again")
             }
             Self::Refused(error, path) => f.write_str(&explain(*error, path)),
@@ -154,24 +139,13 @@ impl core::error::Error for ClientError {
     fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
         match self {
             Self::Refused(error, _) => Some(error),
-            Self::Unreachable(tried) => {
-                let error = tried.iter().find_map(|(_, why)| system_error(why))?;
-                Some(error)
+            Self::Unreachable(tried) | Self::Rejected(tried) => {
+                let mut causes = tried.iter().map(|attempt| &*attempt.cause);
+                Some(causes.find(|cause| cause.raw_os_error().is_some())?)
             }
             _ => None,
         }
     }
-}
-
-/// Recovers the OS error from a message such as `Connection refused (os error 111)`, because the released
-/// [`ClientError::Unreachable`] holds only strings. `source` returns a reference, so one error per code is leaked.
-fn system_error(text: &str) -> Option<&'static io::Error> {
-    static KNOWN: Mutex<BTreeMap<i32, &io::Error>> = Mutex::new(BTreeMap::new());
-    let (_, code) = text.strip_suffix(')')?.rsplit_once("(os error ")?;
-    let code = code.parse().ok()?;
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    let leaked = || &*Box::leak(Box::new(io::Error::from_raw_os_error(code)));
-    Some(known.entry(code).or_insert_with(leaked))
 }
 
 /// The reason why a server closed a connection, as text for people.

@@ -109,9 +109,9 @@ pub use self::dial::dial;
 pub use self::dial::pem;
 #[doc(hidden)]
 pub use self::dial::resolver::{connect_tcp, resolve};
+pub use self::error::{Attempt, ClientError, ErrorKind};
 #[doc(hidden)]
-pub use self::error::{CLOSED, ConnectError, culprit, explain, why};
-pub use self::error::{ClientError, ErrorKind};
+pub use self::error::{culprit, explain, why};
 pub use self::events::{Events, SessionEvent};
 pub use self::leadership::Leadership;
 pub use self::lock::{LockGuard, LockOptions};

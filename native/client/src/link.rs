@@ -151,14 +151,13 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
     // One retry of a name server takes longer than the limit.
     crate::dial::resolver::resolve(server)
         .await
-        .map_err(|error| NoConnection::Failed(innermost(&error)))?;
+        .map_err(io_failure)?;
     let open = async {
         let stream = dial(server, tls).await?;
         let limits = WebSocketConfig::default()
             .read_buffer_size(READ_BYTES)
             .max_message_size(Some(REPLY_BYTES))
             .max_frame_size(Some(REPLY_BYTES));
-        // Servers of earlier versions ignore the options that they do not know.
         let url = format!("ws://{server}/ws?causes&early_pongs&parts");
         client_async_with_config(url, stream, Some(limits)).await
     };
@@ -166,14 +165,21 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
         Ok(Ok((socket, _))) => Ok(socket),
         Ok(Err(Error::Protocol(ProtocolError::HandshakeIncomplete))) => {
             let why = "it does not speak HTTP; is this its ZooKeeper client port?";
-            Err(NoConnection::Failed(why.into()))
+            Err(NoConnection::failed(why))
         }
         Ok(Err(Error::Http(answer))) => Err(NoConnection::Answered(refusal(&answer))),
-        Ok(Err(Error::Io(error))) => Err(error
-            .downcast()
-            .unwrap_or_else(|error| NoConnection::Failed(innermost(&error)))),
-        Ok(Err(error)) => Err(NoConnection::Failed(innermost(&error))),
-        Err(_) => Err(NoConnection::Failed("no answer".into())),
+        Ok(Err(Error::Io(error))) => Err(error.downcast().unwrap_or_else(io_failure)),
+        Ok(Err(error)) => Err(NoConnection::failed(innermost(&error))),
+        Err(_) => Err(NoConnection::failed("no answer")),
+    }
+}
+
+/// Keeps an error of the operating system, so that it can be the source of the client's error.
+fn io_failure(error: std::io::Error) -> NoConnection {
+    if error.raw_os_error().is_some() {
+        NoConnection::Failed(error.into())
+    } else {
+        NoConnection::failed(innermost(&error))
     }
 }
 

@@ -24,7 +24,7 @@ pub struct Running<R: Recipe> {
     /// It has no limit, because a recipe must see every event of its paths and of the session.
     events: mpsc::UnboundedReceiver<Event>,
     /// The recipe's events that were not returned yet, the next one last.
-    ready: Vec<R::Told>,
+    ready: Vec<R::Event>,
 }
 
 impl Client {
@@ -92,7 +92,7 @@ impl<R: Recipe> Running<R> {
     }
 
     /// Sends the recipe a command, for example `lock.send(Lock::acquire)`.
-    pub fn send(&mut self, command: impl FnOnce(&mut R, &mut Out<R::Told>)) {
+    pub fn send(&mut self, command: impl FnOnce(&mut R, &mut Out<R::Event>)) {
         self.drive(|runner, out| runner.send(command, out));
     }
 
@@ -103,7 +103,7 @@ impl<R: Recipe> Running<R> {
         }
     }
 
-    fn drive(&mut self, act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Told>)) {
+    fn drive(&mut self, act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Event>)) {
         let mut out = RunnerOutput::default();
         self.runner.protection = self.client.attachment().protection.clone();
         act(&mut self.runner, &mut out);
@@ -125,7 +125,7 @@ impl<R: Recipe> Running<R> {
     /// Waits for the recipe's next event. Returns `None` once the client is closed.
     ///
     /// This method is cancel safe: dropping the future loses no events.
-    pub async fn next_event(&mut self) -> Option<R::Told> {
+    pub async fn next_event(&mut self) -> Option<R::Event> {
         loop {
             if let Some(event) = self.ready.pop() {
                 return Some(event);
@@ -135,11 +135,11 @@ impl<R: Recipe> Running<R> {
     }
 
     /// Like [`Running::next_event`], with the reason why the client is closed.
-    pub(crate) async fn next(&mut self) -> Result<R::Told, ClientError> {
+    pub(crate) async fn next(&mut self) -> Result<R::Event, ClientError> {
         self.next_event().await.ok_or_else(|| self.client.closed())
     }
 
-    pub(crate) fn ready_event(&mut self) -> Option<R::Told> {
+    pub(crate) fn ready_event(&mut self) -> Option<R::Event> {
         self.ready.pop()
     }
 
@@ -159,7 +159,7 @@ impl<R: Recipe> Running<R> {
 impl<R: Recipe> Drop for Running<R> {
     fn drop(&mut self) {
         let _ = self.client.orders().send(Order::RemoveRecipe(self.id));
-        let status = self.recipe().standing();
+        let status = self.recipe().status();
         if matches!(status, RecipeStatus::Idle | RecipeStatus::Holding { .. }) {
             return;
         }

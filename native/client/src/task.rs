@@ -385,8 +385,8 @@ impl Task {
                 self.lock_attachment().session = self.core.session();
             }
             Event::Connecting { .. }
-            | Event::Unsure { .. }
-            | Event::Sure { .. }
+            | Event::Suspended { .. }
+            | Event::Resumed { .. }
             | Event::Missed { .. }
             | Event::Watch(_) => {}
         }

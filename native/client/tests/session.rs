@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::{SinkExt, StreamExt};
 use otterkeeper_client::request::{Change, Op, Response};
 use otterkeeper_client::{
-    Client, ConnectError, ConnectOptions, ErrorKind, Reply, Request, SessionEvent, SessionId, Stat,
+    Client, ClientError, ConnectOptions, ErrorKind, Reply, Request, SessionEvent, SessionId, Stat,
     Zxid,
 };
 use otterkeeper_protocol::wire::client::{ServerFrame, decode_client, encode_server};
@@ -69,9 +69,9 @@ async fn unreachable_servers_are_told_from_none() {
     let source = error.source().and_then(|source| source.downcast_ref());
     let kind = source.map(std::io::Error::kind);
     assert_eq!(kind, Some(std::io::ErrorKind::ConnectionRefused));
-    let closed = Client::open(ConnectOptions::new([address])).await;
+    let closed = Client::connect(ConnectOptions::new([address])).await;
     assert!(
-        matches!(closed, Err(ConnectError::Unreachable(_))),
+        matches!(closed, Err(ClientError::Unreachable(_))),
         "{closed:?}"
     );
 }
@@ -91,9 +91,9 @@ async fn a_refusal_is_repeated_in_the_servers_words() {
             stream.write_all(reply.as_bytes()).await.expect("it reads");
         }
     });
-    let refused = Client::open(ConnectOptions::new([address.clone()])).await;
+    let refused = Client::connect(ConnectOptions::new([address.clone()])).await;
     assert!(
-        matches!(refused, Err(ConnectError::Rejected(_))),
+        matches!(refused, Err(ClientError::Rejected(_))),
         "{refused:?}"
     );
     let refused = Client::connect(ConnectOptions::new([address.clone()])).await;

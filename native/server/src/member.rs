@@ -47,7 +47,7 @@ use crate::os::{background, service_manager};
 use crate::peer::{Links, Peers};
 use crate::settings::reload::Values;
 use crate::settings::{Settings, Setup, ZooCfg, check_sample};
-use crate::storage::files::Patience;
+use crate::storage::files::WaitForSpace;
 use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
 use crate::telemetry::{audit, foreign_folder, logging, old_server, pauses};
@@ -172,7 +172,7 @@ async fn serve(
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
     let unusable = || unusable(&server);
-    let wait_for_space = Patience::default();
+    let wait_for_space = WaitForSpace::default();
     let (peers, store) = open_directory(&server, start, intent, &ports, &wait_for_space)?;
     let Ports {
         endpoint,
@@ -267,7 +267,7 @@ fn open_directory(
     mut start: Start,
     intent: Intent,
     ports: &Ports,
-    wait_for_space: &Patience,
+    wait_for_space: &WaitForSpace,
 ) -> anyhow::Result<(Peers, Option<Store>)> {
     let clients = ports.client_address(server)?;
     start.settings.clients = server.zk_config_entry.clone().unwrap_or(clients);
@@ -294,7 +294,7 @@ fn open_directory(
 async fn reopen_store(
     server: &Setup,
     peers: &Peers,
-    wait_for_space: &Patience,
+    wait_for_space: &WaitForSpace,
 ) -> anyhow::Result<Store> {
     let (data, identity) = (server.data.clone(), peers.lifecycle().identity());
     let wait_for_space = wait_for_space.clone();
@@ -369,7 +369,7 @@ async fn start_node(
 async fn drive(
     driver: Driver<Disk, Links>,
     peers: &Peers,
-    wait_for_space: &Patience,
+    wait_for_space: &WaitForSpace,
     (node, mut stop): (NodeHandle, StopSignals),
 ) -> anyhow::Result<()> {
     let mut driving = spawn_local(driver.run());

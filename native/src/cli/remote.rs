@@ -12,7 +12,7 @@ use core::time::Duration;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use otterkeeper_client::{Acl, Client, ConnectError, ConnectOptions};
+use otterkeeper_client::{Acl, Client, ClientError, ConnectOptions};
 use otterkeeper_node::request::Request;
 use otterkeeper_node::service::path::MIRROR;
 use serde_json::json;
@@ -150,11 +150,11 @@ impl Remote {
         if let Some(acl) = &self.default_acl {
             options = options.default_acl(acl.clone());
         }
-        let (client, setback) = match Client::open(options.clone()).await {
-            Err(error @ (ConnectError::Leaderless(_) | ConnectError::Rejected(_)))
+        let (client, setback) = match Client::connect(options.clone()).await {
+            Err(error @ (ClientError::Leaderless(_) | ClientError::Rejected(_)))
                 if self.may_read_old =>
             {
-                (Client::open(options.read_only(true)).await, Some(error))
+                (Client::connect(options.read_only(true)).await, Some(error))
             }
             connected => (connected, None),
         };
@@ -179,7 +179,7 @@ impl Remote {
         if let Some(setback) = setback {
             self.reads_old.set(true);
             let why = match setback {
-                ConnectError::Leaderless(_) => "there is no leader",
+                ClientError::Leaderless(_) => "there is no leader",
                 _ if matches!(client.exists(MIRROR).await, Ok(Some(_))) => {
                     "this cluster mirrors a ZooKeeper ensemble"
                 }

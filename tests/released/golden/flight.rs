@@ -10,7 +10,9 @@ use otterkeeper_core::raft::note::{
 };
 use otterkeeper_core::wire::WireError;
 use otterkeeper_node::flight::wire::{MAGIC, Pieces, Records, begin, put_piece, put_record};
-use otterkeeper_node::flight::{Header, Kind, Piece, Progress, Record, Recorder, Standing, What};
+use otterkeeper_node::flight::{
+    Header, Kind, MemberStatus, Piece, Progress, Record, Recorder, What,
+};
 
 use super::samples::{entries, log_id, meta};
 
@@ -32,7 +34,7 @@ pub(super) fn records() -> Vec<Record> {
         What::Sent { to: two, header },
         What::Dropped { to: two, header },
         What::PeerLost { peer: two },
-        What::Standing(Standing {
+        What::Status(MemberStatus {
             role: Role::Candidate,
             term,
             voted_for: Some(two),

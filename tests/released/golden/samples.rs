@@ -40,21 +40,21 @@ pub(super) fn entries() -> Vec<Entry> {
 }
 
 pub(super) fn configuration() -> Configuration {
-    let standings = [
+    let statuses = [
         MemberRole::Voter,
         MemberRole::Learner,
         MemberRole::Incoming,
         MemberRole::Outgoing,
         MemberRole::Demoted,
     ];
-    let member = |(number, standing): (u64, MemberRole)| Member {
+    let member = |(number, role): (u64, MemberRole)| Member {
         id: NodeId(number * 50),
         replica: ReplicaId(u128::from(number) << 70),
         address: format!("host{number}:8080"),
         clients: format!("host{number}:2181"),
-        standing,
+        role,
     };
-    Configuration::new((1..).zip(standings).map(member).collect())
+    Configuration::new((1..).zip(statuses).map(member).collect())
 }
 
 pub(super) fn meta() -> SnapshotMeta {
@@ -355,7 +355,7 @@ pub(super) fn explained() -> impl Iterator<Item = Explained> {
             ms: 500,
         },
     );
-    let fates = [
+    let statuses = [
         SessionStatus::Alive {
             member: NodeId(1),
             timeout_ms: 4_000,
@@ -390,8 +390,8 @@ pub(super) fn explained() -> impl Iterator<Item = Explained> {
         }),
         since,
     };
-    let fates = fates.map(|fate| Explained::Session { fate, since });
-    whats.map(znode).into_iter().chain(fates)
+    let statuses = statuses.map(|status| Explained::Session { status, since });
+    whats.map(znode).into_iter().chain(statuses)
 }
 
 pub(super) fn identity() -> Identity {

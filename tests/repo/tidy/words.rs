@@ -7,9 +7,12 @@ use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
 
 /// Each word, and what to write instead.
-const REPLACED: [(&str, &str); 14] = [
+const REPLACED: [(&str, &str); 21] = [
     ("ambush", "targeted fault"),
     ("crowd", "worker pool"),
+    ("deed", "action"),
+    ("deeds", "actions"),
+    ("fate", "status or outcome"),
     ("figures", "metrics or results"),
     ("hub", "node"),
     ("life", "lifecycle or lifetime"),
@@ -19,24 +22,18 @@ const REPLACED: [(&str, &str); 14] = [
     ("said", "output"),
     ("scarcity", "exhaustion"),
     ("sentence", "message"),
+    ("standing", "role or status"),
+    ("told", "event or reported"),
     ("verb", "command"),
     ("verbs", "commands"),
     ("weather", "client faults"),
+    ("wish", "request or command"),
+    ("wishes", "requests"),
 ];
 
-/// Released items and routes have these names. No variable may copy them.
-const RELEASED: [&str; 10] = [
-    "Figures",
-    "FiguresQuery",
-    "Hub",
-    "LifeOutcome",
-    "PATIENCE",
-    "Patience",
-    "figures",
-    "hub",
-    "sentence",
-    "simulate_life",
-];
+/// The manual shows these names: the route `/api/v1/figures`, and a field of `NodeInput::Admin`. No
+/// variable may copy them.
+const DOCUMENTED: [&str; 4] = ["Figures", "FiguresQuery", "figures", "wish"];
 
 fn replaced_words(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
@@ -44,10 +41,15 @@ fn replaced_words(repository: &Repository) -> Vec<Complaint> {
     for source in sources.filter(|source| !source.path.starts_with("tests/released/0")) {
         for pair in tokens(&source.code()).windows(2) {
             let (name, is_variable) = (pair[1].text, ["let", "mut", "|"].contains(&pair[0].text));
-            if RELEASED.contains(&name) && !is_variable {
+            if DOCUMENTED.contains(&name) && !is_variable {
                 continue;
             }
-            for part in name.to_snake_case().split('_') {
+            let words = name.to_snake_case();
+            // Inside a longer name, such as a test's, "told" is an ordinary verb.
+            for part in words
+                .split('_')
+                .filter(|part| *part != "told" || *part == words)
+            {
                 if let Some((word, instead)) = REPLACED.iter().find(|(word, _)| *word == part) {
                     let text = format!("`{name}` has the word {word}: write {instead}");
                     found.push(complaint(&source.path, pair[1].line, &text));
@@ -77,5 +79,8 @@ fn a_replaced_word_is_caught_in_any_part_of_a_name() {
     ] {
         trial.catches("src/a.rs", code, 1, advice);
     }
-    trial.accepts("src/a.rs", "fn lifetime() { site.hub; verbose; } // said");
+    trial.accepts(
+        "src/a.rs",
+        "fn lifetime() { api.figures; verbose; } // said",
+    );
 }

@@ -212,7 +212,7 @@ impl Schedule {
 }
 
 fn is_raft(packet: &Packet) -> bool {
-    matches!(packet.cargo, PacketBody::Peer(_))
+    matches!(packet.body, PacketBody::Peer(_))
 }
 
 fn lacks(view: View<'_>, entry: LogId) -> bool {

@@ -279,15 +279,19 @@ fn a_failing_seed_shrinks_to_a_script() {
         options.profile = Profile::Storm;
         let case = (1..=SEEDS).find_map(|seed| FailingRun::of_seed(seed, &options));
         let case = case.expect("the swarm finds this bug");
-        let (name, before) = (case.failure.name, case.deeds.len());
+        let (name, before) = (case.failure.name, case.interventions.len());
         let small = case.shrink(FailingRun::RUNS, |_, _| {});
         let script = small.script();
         println!("{bug:?}: from {before} interventions\n{script}");
-        assert!(small.deeds.len() <= most, "{} are left", small.deeds.len());
-        let told = script::complaints(&script, Some(bug));
         assert!(
-            told.iter().any(|complaint| complaint.starts_with(name)),
-            "{told:?}"
+            small.interventions.len() <= most,
+            "{} are left",
+            small.interventions.len()
+        );
+        let messages = script::complaints(&script, Some(bug));
+        assert!(
+            messages.iter().any(|complaint| complaint.starts_with(name)),
+            "{messages:?}"
         );
         let sound = script::complaints(&script, None);
         assert!(sound.is_empty(), "{sound:?}");

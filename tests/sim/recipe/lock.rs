@@ -76,7 +76,7 @@ fn count(seed: u64, checks: bool) -> Outcome {
     let (mut grants, mut lost) = (0, 0);
     let mut at_the_end = BTreeSet::new();
     for client in world.clients() {
-        world.wish(client, lock(Kind::Exclusive));
+        world.command(client, lock(Kind::Exclusive));
     }
     let calm = world.sim.now() + Span::from_ms(60_000);
     let end = calm + Span::from_ms(30_000);
@@ -101,7 +101,7 @@ fn count(seed: u64, checks: bool) -> Outcome {
         for client in ready.map(|(client, _)| *client).collect::<Vec<_>>() {
             if let Some(section) = sections.remove(&client) {
                 resource.replace(section.token, section.value);
-                world.wish(client, unlock(Kind::Exclusive));
+                world.command(client, unlock(Kind::Exclusive));
             }
         }
         for client in awake {
@@ -121,12 +121,12 @@ fn count(seed: u64, checks: bool) -> Outcome {
             inject_fault(&mut world, &mut sections);
         }
         world.step();
-        for (client, told) in world.told() {
-            let RecipeEvent::Lock { told, .. } = told else {
-                panic!("{told:?}")
+        for (client, event) in world.events() {
+            let RecipeEvent::Lock { event, .. } = event else {
+                panic!("{event:?}")
             };
-            match told {
-                LockTold::Acquired { token } => {
+            match event {
+                LockEvent::Acquired { token } => {
                     assert!(
                         tokens.insert(token),
                         "seed {seed}: {token} was granted twice"
@@ -141,18 +141,18 @@ fn count(seed: u64, checks: bool) -> Outcome {
                             let value = value + 1;
                             sections.insert(client, Section { token, value, ends });
                         }
-                        None => world.wish(client, unlock(Kind::Exclusive)),
+                        None => world.command(client, unlock(Kind::Exclusive)),
                     }
                 }
-                LockTold::Lost => {
+                LockEvent::Lost => {
                     lost += 1;
                     sections.remove(&client);
-                    world.wish(client, lock(Kind::Exclusive));
+                    world.command(client, lock(Kind::Exclusive));
                 }
-                LockTold::Released => world.wish(client, lock(Kind::Exclusive)),
-                LockTold::Failed(error) => panic!("seed {seed}: {error}"),
+                LockEvent::Released => world.command(client, lock(Kind::Exclusive)),
+                LockEvent::Failed(error) => panic!("seed {seed}: {error}"),
                 // A careful holder would stop here; this one relies on its token.
-                LockTold::Suspended | LockTold::Resumed => {}
+                LockEvent::Suspended | LockEvent::Resumed => {}
             }
         }
         assert!(
@@ -195,7 +195,7 @@ fn inject_fault(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
             world.sim.intervene(&SimAction::KillClient(client));
             sections.remove(&client);
             world.open(client);
-            world.wish(client, lock(Kind::Exclusive));
+            world.command(client, lock(Kind::Exclusive));
         }
         _ => {
             let mut clients = world.sim.clients();
@@ -263,7 +263,7 @@ fn two_never_hold_what_excludes_them_while_sessions_live() {
         let mut due: Vec<(Time, ClientId)> = Vec::new();
         for client in world.clients() {
             kinds.insert(client, Kind::Write);
-            world.wish(client, lock(Kind::Write));
+            world.command(client, lock(Kind::Write));
         }
         let mut mishap = world.sim.now();
         let end = world.sim.now() + Span::from_ms(30_000);
@@ -279,25 +279,25 @@ fn two_never_hold_what_excludes_them_while_sessions_live() {
                 if at <= now {
                     due.swap_remove(place);
                     held.remove(&client);
-                    world.wish(client, unlock(kinds[&client]));
+                    world.command(client, unlock(kinds[&client]));
                 }
             }
             world.step();
-            for (client, told) in world.told() {
-                let RecipeEvent::Lock { told, .. } = told else {
-                    panic!("{told:?}")
+            for (client, event) in world.events() {
+                let RecipeEvent::Lock { event, .. } = event else {
+                    panic!("{event:?}")
                 };
-                match told {
-                    LockTold::Acquired { .. } => {
+                match event {
+                    LockEvent::Acquired { .. } => {
                         held.insert(client, kinds[&client]);
                         let span = world.rng.between(20, 200);
                         due.push((now + Span::from_ms(span), client));
                     }
-                    LockTold::Released => {
+                    LockEvent::Released => {
                         let reads = world.rng.chance(600);
                         let kind = if reads { Kind::Read } else { Kind::Write };
                         kinds.insert(client, kind);
-                        world.wish(client, lock(kind));
+                        world.command(client, lock(kind));
                     }
                     other => panic!("seed {seed}: {other:?}"),
                 }
@@ -317,14 +317,14 @@ fn two_never_hold_what_excludes_them_while_sessions_live() {
 fn one_watch_fires_for_each_release() {
     let mut world = World::new(5, None);
     for client in world.clients() {
-        world.wish(client, lock(Kind::Exclusive));
+        world.command(client, lock(Kind::Exclusive));
         world.run(Span::from_ms(300));
     }
     for holder in world.clients() {
         let holds = |world: &World, client| world.sim.tokens(client).count() == 1;
         assert!(holds(&world, holder), "in the order of their asking");
         world.heard.clear();
-        world.wish(holder, unlock(Kind::Exclusive));
+        world.command(holder, unlock(Kind::Exclusive));
         world.run(Span::from_ms(500));
         let watches = world.heard.iter();
         let watches = watches.filter(|(_, event)| matches!(event, ClientEvent::Watch(_)));
@@ -361,31 +361,31 @@ fn a_lost_answer_leaves_no_orphan() {
     for release_meanwhile in [false, true] {
         let mut world = World::new(9, None);
         world.run(Span::from_ms(500));
-        world.wish(first, lock(Kind::Exclusive));
+        world.command(first, lock(Kind::Exclusive));
         let reply = world.flight(|flight| {
             flight.to == End::Client(first)
-                && matches!(&flight.cargo, PacketBody::Reply { reply, .. }
+                && matches!(&flight.body, PacketBody::Reply { reply, .. }
                     if matches!(reply.result, Ok(Response::Created { ref path, .. }) if path.contains("__lock__")))
         });
         world.sim.intervene(&SimAction::DropFlight(reply));
         if release_meanwhile {
-            world.wish(first, unlock(Kind::Exclusive));
-            world.await_told(first, |told| {
+            world.command(first, unlock(Kind::Exclusive));
+            world.await_told(first, |event| {
                 matches!(
-                    told,
+                    event,
                     RecipeEvent::Lock {
-                        told: LockTold::Released,
+                        event: LockEvent::Released,
                         ..
                     }
                 )
             });
             assert_eq!(contenders(&mut world), 0, "an orphan");
         } else {
-            world.await_told(first, |told| {
+            world.await_told(first, |event| {
                 matches!(
-                    told,
+                    event,
                     RecipeEvent::Lock {
-                        told: LockTold::Acquired { .. },
+                        event: LockEvent::Acquired { .. },
                         ..
                     }
                 )

@@ -3,9 +3,9 @@
 use super::client_faults::{ClientFaults, inject_fault, wake};
 use super::*;
 
-use otterkeeper_core::recipe::barrier::DoubleBarrierEvent as BarrierTold;
-use otterkeeper_core::recipe::counter::CounterEvent as CounterTold;
-use otterkeeper_core::recipe::election::ElectionEvent as ElectionTold;
+use otterkeeper_core::recipe::barrier::DoubleBarrierEvent;
+use otterkeeper_core::recipe::counter::CounterEvent;
+use otterkeeper_core::recipe::election::ElectionEvent;
 use otterkeeper_core::recipe::group::{GroupEvent, MemberEvent};
 use otterkeeper_core::recipe::queue::{ConsumerEvent, ProducerEvent};
 
@@ -24,7 +24,7 @@ fn nothing_that_was_put_is_lost() {
             let value = number.to_string();
             let priority = (number % 3) as u16 * 100;
             let path = path();
-            world.wish(
+            world.command(
                 ClientId(1),
                 RecipeCommand::Put {
                     path,
@@ -34,7 +34,7 @@ fn nothing_that_was_put_is_lost() {
             );
         }
         for worker in &workers {
-            world.wish(*worker, take());
+            world.command(*worker, take());
         }
         let (mut answered, mut stored) = (0, BTreeSet::new());
         let mut work: BTreeMap<ClientId, (Time, String)> = BTreeMap::new();
@@ -48,7 +48,7 @@ fn nothing_that_was_put_is_lost() {
                 if ready && !world.paused.contains_key(worker) {
                     let (_, value) = work.remove(worker).expect("it is there");
                     *done.entry(value).or_default() += 1;
-                    world.wish(*worker, RecipeCommand::Finish { path: path() });
+                    world.command(*worker, RecipeCommand::Finish { path: path() });
                 }
             }
             if faults.is_due(&mut world) {
@@ -57,10 +57,10 @@ fn nothing_that_was_put_is_lost() {
                 assert_eq!(client, None);
             }
             world.step();
-            for (client, told) in world.told() {
-                match told {
-                    RecipeEvent::Put { told, .. } => {
-                        match told {
+            for (client, event) in world.events() {
+                match event {
+                    RecipeEvent::Put { event, .. } => {
+                        match event {
                             ProducerEvent::Stored { .. } => {
                                 stored.insert(answered.to_string());
                             }
@@ -70,7 +70,7 @@ fn nothing_that_was_put_is_lost() {
                         }
                         answered += 1;
                     }
-                    RecipeEvent::Take { told, .. } => match told {
+                    RecipeEvent::Take { event, .. } => match event {
                         ConsumerEvent::Taken { name, value, .. } => {
                             let first = entries.entry(value.clone()).or_insert(name.clone());
                             assert_eq!(*first, name, "seed {seed}: a value was stored twice");
@@ -79,12 +79,12 @@ fn nothing_that_was_put_is_lost() {
                             work.insert(client, (now + span, value));
                         }
                         ConsumerEvent::Finished | ConsumerEvent::GivenBack => {
-                            world.wish(client, take())
+                            world.command(client, take())
                         }
                         ConsumerEvent::Lost => {
                             lost += 1;
                             work.remove(&client);
-                            world.wish(client, take());
+                            world.command(client, take());
                         }
                         ConsumerEvent::Suspended | ConsumerEvent::Resumed => {}
                         ConsumerEvent::Failed(error) => panic!("seed {seed}: {error}"),
@@ -126,7 +126,7 @@ fn one_leads_for_each_number() {
             path: "/leader".into(),
         };
         for client in world.clients() {
-            world.wish(client, stand());
+            world.command(client, stand());
         }
         let mut reigns = BTreeSet::new();
         let mut leader = None;
@@ -140,22 +140,22 @@ fn one_leads_for_each_number() {
                     world.paused.insert(client, now + Span(span));
                     world.sim.intervene(&SimAction::PauseClient(client));
                 } else if let Some(client) = inject_fault(&mut world, Span(TIMEOUT.0 * 2), true) {
-                    world.wish(client, stand());
+                    world.command(client, stand());
                 }
             }
             world.step();
-            for (client, told) in world.told() {
-                match told {
-                    RecipeEvent::Election { told, .. } => match told {
-                        ElectionTold::Elected { token } => {
+            for (client, event) in world.events() {
+                match event {
+                    RecipeEvent::Election { event, .. } => match event {
+                        ElectionEvent::Elected { token } => {
                             assert!(reigns.insert(token), "seed {seed}: two reigns {token}");
                             leader = Some(client);
                         }
-                        ElectionTold::Deposed => {
+                        ElectionEvent::Deposed => {
                             deposed += 1;
-                            world.wish(client, stand());
+                            world.command(client, stand());
                         }
-                        ElectionTold::Failed(error) => panic!("seed {seed}: {error}"),
+                        ElectionEvent::Failed(error) => panic!("seed {seed}: {error}"),
                         _ => {}
                     },
                     other => panic!("seed {seed}: {other:?}"),
@@ -182,8 +182,8 @@ fn the_roll_agrees_with_the_members() {
         let mut world = World::new(seed, Some(rough()));
         let path = || "/services/mail".to_owned();
         for client in world.clients() {
-            world.wish(client, RecipeCommand::Join { path: path() });
-            world.wish(client, RecipeCommand::Call { path: path() });
+            world.command(client, RecipeCommand::Join { path: path() });
+            world.command(client, RecipeCommand::Call { path: path() });
         }
         let mut seen: BTreeMap<ClientId, BTreeMap<String, Index>> = BTreeMap::new();
         let mut tokens: BTreeMap<ClientId, Index> = BTreeMap::new();
@@ -194,15 +194,15 @@ fn the_roll_agrees_with_the_members() {
                 inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
             }
             world.step();
-            for (client, told) in world.told() {
-                match told {
-                    RecipeEvent::Member { told, .. } => match told {
+            for (client, event) in world.events() {
+                match event {
+                    RecipeEvent::Member { event, .. } => match event {
                         MemberEvent::Joined { token } => drop(tokens.insert(client, token)),
                         MemberEvent::Failed(error) => panic!("seed {seed}: {error}"),
                         _ => {}
                     },
-                    RecipeEvent::Roll {
-                        told: GroupEvent::Present(seats),
+                    RecipeEvent::Group {
+                        event: GroupEvent::Present(seats),
                         ..
                     } => {
                         let name = |data: &[u8]| String::from_utf8_lossy(data).into_owned();
@@ -257,7 +257,7 @@ fn all_enter_before_one_leaves() {
                         Some(client) => {
                             asked.insert(*client);
                             let path = path();
-                            world.wish(*client, RecipeCommand::Enter { path, parties });
+                            world.command(*client, RecipeCommand::Enter { path, parties });
                         }
                         None => {
                             inject_fault(&mut world, Span(TIMEOUT.0 / 4), false);
@@ -265,12 +265,12 @@ fn all_enter_before_one_leaves() {
                     }
                 }
                 world.step();
-                for (client, told) in world.told() {
-                    let RecipeEvent::Barrier { told, .. } = told else {
-                        panic!("{told:?}")
+                for (client, event) in world.events() {
+                    let RecipeEvent::Barrier { event, .. } = event else {
+                        panic!("{event:?}")
                     };
-                    match told {
-                        BarrierTold::Entered => {
+                    match event {
+                        DoubleBarrierEvent::Entered => {
                             assert_eq!(
                                 asked.len(),
                                 clients.len(),
@@ -278,10 +278,10 @@ fn all_enter_before_one_leaves() {
                             );
                             inside.insert(client);
                             if leaving.insert(client) {
-                                world.wish(client, RecipeCommand::Exit { path: path() });
+                                world.command(client, RecipeCommand::Exit { path: path() });
                             }
                         }
-                        BarrierTold::Left => {
+                        DoubleBarrierEvent::Left => {
                             assert_eq!(
                                 leaving.len(),
                                 clients.len(),
@@ -308,31 +308,31 @@ fn a_counter_counts_what_it_says() {
         };
         let (mut made, mut unknown, mut last) = (0, 0, 0);
         for client in world.clients() {
-            world.wish(client, add(1));
+            world.command(client, add(1));
         }
         let mut faults = ClientFaults::new(&world, Span::from_ms(30_000), Span::from_ms(15_000));
         let mut is_read = false;
         while faults.advance(&mut world) {
             if !is_read && faults.is_calm_for(&world, Span::from_ms(12_000)) {
                 is_read = true;
-                world.wish(ClientId(1), add(0));
+                world.command(ClientId(1), add(0));
             }
             if faults.is_due(&mut world) {
                 inject_fault(&mut world, Span(TIMEOUT.0 * 2), false);
             }
             world.step();
-            for (client, told) in world.told() {
-                let RecipeEvent::Counter { told, .. } = told else {
-                    panic!("{told:?}")
+            for (client, event) in world.events() {
+                let RecipeEvent::Counter { event, .. } = event else {
+                    panic!("{event:?}")
                 };
-                match told {
-                    CounterTold::Added { value } if is_read => last = value,
-                    CounterTold::Added { .. } => made += 1,
-                    CounterTold::Unknown => unknown += 1,
+                match event {
+                    CounterEvent::Added { value } if is_read => last = value,
+                    CounterEvent::Added { .. } => made += 1,
+                    CounterEvent::Unknown => unknown += 1,
                     other => panic!("seed {seed}: {other:?}"),
                 }
                 if !faults.is_calm {
-                    world.wish(client, add(1));
+                    world.command(client, add(1));
                 }
             }
         }

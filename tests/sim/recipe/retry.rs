@@ -40,7 +40,7 @@ impl Pass {
         if let Some(request) = self.request.clone() {
             world.sim.intervene(&SimAction::Client { client, request });
         }
-        out.told
+        out.events
     }
 
     fn hear(&mut self, world: &mut World, client: ClientId, event: ClientEvent) -> Vec<RetryEvent> {

@@ -54,8 +54,8 @@ fn updates_are_seen_whole_or_not_at_all() {
             change(number, version)
         };
         for client in world.clients() {
-            world.wish(client, read());
-            world.wish(client, next(None));
+            world.command(client, read());
+            world.command(client, next(None));
         }
         let mut seen: BTreeMap<ClientId, Settings> = BTreeMap::new();
         // Versions that were confirmed to their writer.
@@ -70,16 +70,16 @@ fn updates_are_seen_whole_or_not_at_all() {
                 if let Some(dead) = inject_fault(&mut world, Span(TIMEOUT.0 * 2), dies) {
                     mute.insert(dead);
                     seen.remove(&dead);
-                    world.wish(dead, read());
+                    world.command(dead, read());
                 }
             }
             world.step();
-            for (client, told) in world.told() {
+            for (client, event) in world.events() {
                 let who = format!("seed {seed}: {client:?}");
-                match told {
-                    RecipeEvent::Read { told, .. } => {
-                        let SettingsEvent::Now(settings) = told else {
-                            panic!("{who}: {told:?}")
+                match event {
+                    RecipeEvent::Read { event, .. } => {
+                        let SettingsEvent::Now(settings) = event else {
+                            panic!("{who}: {event:?}")
                         };
                         check_whole(&settings, &who);
                         let before = seen.insert(client, settings.clone());
@@ -87,7 +87,7 @@ fn updates_are_seen_whole_or_not_at_all() {
                         assert!(before <= settings.zxid, "{who}: back to {settings:?}");
                         continue;
                     }
-                    RecipeEvent::Changed { told, .. } => match told {
+                    RecipeEvent::Changed { event, .. } => match event {
                         Written::Done { version } => {
                             assert!(versions.insert(version), "{who}: {version} twice");
                         }
@@ -101,7 +101,7 @@ fn updates_are_seen_whole_or_not_at_all() {
                     // Conditional on the last version seen, or unconditional.
                     let version = seen.get(&client).map(|settings| settings.version);
                     let version = version.filter(|_| world.rng.chance(500));
-                    world.wish(client, next(version));
+                    world.command(client, next(version));
                 }
             }
         }
@@ -135,8 +135,8 @@ fn a_directory_agrees_with_those_who_serve() {
         let mut world = World::new(seed, Some(rough()));
         let path = || "/services/mail".to_owned();
         for client in world.clients() {
-            world.wish(client, RecipeCommand::Join { path: path() });
-            world.wish(client, RecipeCommand::Look { path: path() });
+            world.command(client, RecipeCommand::Join { path: path() });
+            world.command(client, RecipeCommand::Look { path: path() });
         }
         let mut seen: BTreeMap<ClientId, BTreeMap<String, (String, Index)>> = BTreeMap::new();
         let mut tokens: BTreeMap<ClientId, Index> = BTreeMap::new();
@@ -151,24 +151,24 @@ fn a_directory_agrees_with_those_who_serve() {
                     deaths += 1;
                     tokens.remove(&client);
                     seen.remove(&client);
-                    world.wish(client, RecipeCommand::Look { path: path() });
+                    world.command(client, RecipeCommand::Look { path: path() });
                 }
             }
             world.step();
-            for (client, told) in world.told() {
+            for (client, event) in world.events() {
                 let who = format!("seed {seed}: {client:?}");
-                match told {
-                    RecipeEvent::Member { told, .. } => match told {
+                match event {
+                    RecipeEvent::Member { event, .. } => match event {
                         MemberEvent::Joined { token } => drop(tokens.insert(client, token)),
                         MemberEvent::Failed(error) => panic!("{who}: {error}"),
                         _ => {}
                     },
-                    RecipeEvent::Directory { told, .. } => {
+                    RecipeEvent::Directory { event, .. } => {
                         let seat = |seat: otterkeeper_core::recipe::group::GroupMember| {
                             let address = String::from_utf8_lossy(&seat.data).into_owned();
                             (seat.name, (address, seat.token))
                         };
-                        match told {
+                        match event {
                             DirectoryEvent::All(seats) => {
                                 let all = seats.into_iter().map(seat).collect();
                                 assert_eq!(seen.insert(client, all), None, "{who}");

@@ -152,8 +152,8 @@ pub(crate) fn caught_by_stories(bug: Flaw) -> Vec<(String, Option<Complaint>)> {
         let text = fs::read_to_string(&path).expect("a script can be read");
         let claims = claims(&text).unwrap_or_default();
         if claims.iter().any(|claim| claim.without.contains(&bug)) {
-            let told = tell(&text, Some(bug)).complaints;
-            let mut broken = told.iter().filter(|c| matches!(c.by, By::Invariant(_)));
+            let messages = tell(&text, Some(bug)).complaints;
+            let mut broken = messages.iter().filter(|c| matches!(c.by, By::Invariant(_)));
             let failure = broken.next().cloned();
             found.push((name, failure.or_else(|| first_failure(&text, bug))));
         }

@@ -76,7 +76,7 @@ impl Stage {
             self.line(&format!(
                 "{} {}",
                 ends(flight.from, flight.to),
-                packet_body(&flight.cargo)
+                packet_body(&flight.body)
             ));
         }
         Ok(())

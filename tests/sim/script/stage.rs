@@ -7,7 +7,7 @@ use otterkeeper_core::config::Flaw;
 use otterkeeper_core::node::Note;
 use otterkeeper_core::raft::note::{Note as RaftNote, Role};
 use otterkeeper_core::scenario::format::{describe, moment};
-use otterkeeper_core::scenario::{self, PATIENCE, ScriptError, play_line};
+use otterkeeper_core::scenario::{self, ScriptError, WAIT_LIMIT, play_line};
 use otterkeeper_core::sim::{EventDetail, Sim};
 
 use super::{By, Complaint};
@@ -56,7 +56,7 @@ impl Stage {
             }
             ["until", ref condition @ ..] => {
                 if !self.until(condition)? {
-                    let text = format!("has not come after {} ms", PATIENCE.as_ms());
+                    let text = format!("has not come after {} ms", WAIT_LIMIT.as_ms());
                     return Err(ScriptError::Until(text));
                 }
             }
@@ -79,7 +79,7 @@ impl Stage {
 
     /// Whether a condition comes about.
     fn until(&mut self, condition: &[&str]) -> Result<bool, String> {
-        let deadline = self.sim()?.now() + PATIENCE;
+        let deadline = self.sim()?.now() + WAIT_LIMIT;
         while !self.holds(condition)? {
             if deadline < self.sim()?.now() || !self.sim()?.step_event() {
                 return Ok(false);

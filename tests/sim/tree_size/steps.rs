@@ -104,8 +104,8 @@ impl Pair {
             store_with(SnapshotImage { meta, parts })
         };
         let mut cluster = TestCluster::on_stores(lasts.map(store).into(), |_| {});
-        let (tag, wish) = (1, Admin::Campaign);
-        cluster.tell(0, NodeInput::Admin { tag, wish });
+        let (tag, request) = (1, Admin::Campaign);
+        cluster.tell(0, NodeInput::admin(tag, request));
         Self {
             cluster,
             largest: [0; 2],

@@ -316,7 +316,7 @@ fn member(draw: &mut Draw<'_>) -> Member {
         replica: ReplicaId(u128::from(draw.below(3))),
         address,
         clients,
-        standing: match draw.below(8) {
+        role: match draw.below(8) {
             0 => MemberRole::Learner,
             1 => MemberRole::Incoming,
             2 => MemberRole::Outgoing,

@@ -165,10 +165,7 @@ impl Subject {
                 1 => NodeInput::Touched {
                     conns: vec![self.conn(draw)],
                 },
-                _ => NodeInput::Admin {
-                    tag: 1,
-                    wish: admin(draw),
-                },
+                _ => NodeInput::admin(1, admin(draw)),
             },
             _ => NodeInput::Peer {
                 from: peer,

@@ -20,7 +20,7 @@ pub struct Screen {
     /// The last part of the keys of the screen's texts.
     pub name: &'static str,
     /// The deeds of the step that are this screen's task.
-    pub deeds: Range<usize>,
+    pub actions: Range<usize>,
     pub shows_logs: bool,
     pub(crate) shows_disks: bool,
     /// The limits of the automatic speed.
@@ -37,7 +37,7 @@ impl Screen {
         let highest = if has("slow") { STEADY } else { i32::MAX };
         Self {
             name,
-            deeds: start..start,
+            actions: start..start,
             shows_logs: has("logs"),
             shows_disks: has("disks"),
             speeds: lowest..=highest,
@@ -45,38 +45,38 @@ impl Screen {
     }
 
     pub fn has_task(&self) -> bool {
-        !self.deeds.is_empty()
+        !self.actions.is_empty()
     }
 }
 
 /// The screens of each step in a lesson's file.
 pub fn parse(source: &'static str) -> Vec<Vec<Screen>> {
     let mut steps: Vec<Vec<Screen>> = Vec::new();
-    let (mut deeds, mut is_marked) = (0, false);
+    let (mut actions, mut is_marked) = (0, false);
     for (word, rest) in source.lines().filter_map(|line| line.split_once(' ')) {
         match (word, steps.last_mut()) {
             ("step", _) => {
-                (deeds, is_marked) = (0, false);
+                (actions, is_marked) = (0, false);
                 steps.push(vec![Screen::new(rest, 0)]);
             }
             ("#:", Some(screens)) => {
-                if !is_marked && deeds == 0 {
+                if !is_marked && actions == 0 {
                     screens.clear();
                 }
                 is_marked = true;
-                screens.push(Screen::new(rest, deeds));
+                screens.push(Screen::new(rest, actions));
             }
             ("do", Some(screens)) => {
-                deeds += 1;
+                actions += 1;
                 if let Some(screen) = screens.last_mut() {
-                    screen.deeds.end = deeds;
+                    screen.actions.end = actions;
                 }
             }
             _ => {}
         }
     }
     if let Some(last) = steps.last_mut() {
-        last.extend([QUESTION, ANSWER, BREAK].map(|name| Screen::new(name, deeds)));
+        last.extend([QUESTION, ANSWER, BREAK].map(|name| Screen::new(name, actions)));
     }
     steps
 }

@@ -38,7 +38,7 @@ pub use self::claims::cards::{News, Storage};
 pub use self::claims::copies::Copies;
 pub use self::claims::headline::Move;
 pub use self::claims::islands::IslandLabel;
-pub use self::claims::log_table::{Cell, Column, Fate, LogRow};
+pub use self::claims::log_table::{Cell, Column, EntryStatus, LogRow};
 pub use self::claims::messages::{Parcel, Ways};
 pub use self::claims::speech::Speech;
 pub use self::claims::threads::{Thread, Tie};
@@ -320,14 +320,14 @@ impl Model {
         {
             return;
         }
-        let is_deed = matches!(
+        let is_action = matches!(
             action,
             Action::Intervene(_)
                 | Action::Client(Client::Write(_) | Client::Command(_))
                 | Action::Game(Game::Press(_))
         );
         let done = self.run.interventions().len();
-        let may_resume = is_deed || matches!(action, Action::Client(_));
+        let may_resume = is_action || matches!(action, Action::Client(_));
         match action {
             Action::Ui(action) => self.update_ui(action),
             action if self.shown_dev().is_some() => self.order(action),
@@ -350,10 +350,11 @@ impl Model {
                 self.stop_at_point();
             }
         }
-        if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_deed) {
+        if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_action)
+        {
             self.undo.presses.push(press.to_vec());
         }
-        if is_deed && self.is_simulated() {
+        if is_action && self.is_simulated() {
             // Otherwise the first message would fly at the speed of an idle cluster.
             self.follow_events(0.0);
         }

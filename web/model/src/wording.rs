@@ -44,7 +44,6 @@ pub fn actor(what: &EventDetail) -> Actor {
             End::Node(node) => Actor::Node(*node),
             End::Client(client) => Actor::Client(*client),
         },
-        _ => Actor::Check,
     }
 }
 
@@ -55,7 +54,7 @@ pub fn describe_event(words: &Words, event: &SimEvent) -> String {
         EventDetail::Lost {
             from,
             to,
-            cargo,
+            body,
             why,
             ..
         } => {
@@ -67,7 +66,7 @@ pub fn describe_event(words: &Words, event: &SimEvent) -> String {
                 LossReason::NotAdmitted => "lost-not-admitted",
             };
             let (from, to) = (end(words, *from), end(words, *to));
-            words.with(key, &args![what = kind(words, cargo), from, to])
+            words.with(key, &args![what = kind(words, body), from, to])
         }
         EventDetail::Booted { node } => words.with("booted", &args![node]),
         EventDetail::Died { node, lost: 0 } => words.with("died", &args![node]),
@@ -85,7 +84,6 @@ pub fn describe_event(words: &Words, event: &SimEvent) -> String {
             let text = finding(words, &violation.seen);
             words.with("violated", &args![name, text])
         }
-        _ => String::new(),
     }
 }
 

@@ -97,8 +97,8 @@ fn waiting(words: &Words, node: u64, waits: &Waits) -> Html {
 /// The elections and changes of leader, with the reasons that the members give.
 fn story(model: &Model, live: &Live) -> Html {
     let changes = live.cluster.changes().into_iter();
-    let told = changes.filter(|change| change.note.is_some()).take(CHANGES);
-    let lines = told.map(|change| {
+    let noted = changes.filter(|change| change.note.is_some()).take(CHANGES);
+    let lines = noted.map(|change| {
         let big = (change.role == Role::Leader).then_some("big");
         html! {
             <li key={format!("{}-{}", change.member, change.at_ms)} class={classes!(term_class(change.term.0), big)}>

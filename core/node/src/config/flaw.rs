@@ -8,7 +8,6 @@ macro_rules! bugs {
     ($($(#[doc = $doc:literal])* $bug:ident = $name:literal,)*) => {
         /// A known mistake that a simulated node can be given by `NodeConfig::planted`.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-        #[non_exhaustive]
         #[doc(alias = "PlantedBug")]
         pub enum Flaw {
             $($(#[doc = $doc])* $bug,)*

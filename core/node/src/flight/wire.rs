@@ -26,7 +26,7 @@ const OTHER: u8 = 3 << 6;
 const YES: u8 = 1 << 5;
 
 const PEER_LOST: u8 = OTHER;
-const STANDING: u8 = OTHER | 1;
+const STATUS: u8 = OTHER | 1;
 const PROGRESS: u8 = OTHER | 2;
 const NOTE: u8 = OTHER | 3;
 
@@ -43,9 +43,9 @@ pub fn put_record(what: &What, elapsed: Span, out: &mut Vec<u8>) {
         What::Sent { to, header } => put_message(SENT, *to, header, elapsed, out),
         What::Dropped { to, header } => put_message(DROPPED, *to, header, elapsed, out),
         What::PeerLost { peer } => put_numbers(PEER_LOST, &[elapsed.0, peer.0], out),
-        What::Standing(standing) => {
-            put_numbers(STANDING, &[elapsed.0], out);
-            append(standing, out);
+        What::Status(status) => {
+            put_numbers(STATUS, &[elapsed.0], out);
+            append(status, out);
         }
         What::Progress(progress) => {
             let Progress {
@@ -130,7 +130,7 @@ impl<'a> Records<'a> {
             PEER_LOST => What::PeerLost {
                 peer: NodeId(self.reader.number()?),
             },
-            STANDING => What::Standing(self.value()?),
+            STATUS => What::Status(self.value()?),
             PROGRESS => What::Progress(self.progress()?),
             NOTE => What::Note(self.value()?),
             _ if tag & OTHER == OTHER => return None,
@@ -269,7 +269,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::flight::Standing;
+    use crate::flight::MemberStatus;
     use crate::node::Note;
     use crate::raft::note::{Note as RaftNote, Role, RoleReason};
 
@@ -294,7 +294,7 @@ mod tests {
             commit: Index(90),
             applied: Index(89),
         };
-        let standing = Standing {
+        let status = MemberStatus {
             role: Role::Leader,
             term: Term(u64::MAX),
             voted_for: Some(node),
@@ -319,7 +319,7 @@ mod tests {
         let others = [
             What::PeerLost { peer: node },
             What::Progress(progress),
-            What::Standing(standing),
+            What::Status(status),
             What::Note(Note::Raft(note)),
         ];
         let times = (1_700_000_000_000_000..).step_by(77).map(Time);

@@ -13,7 +13,7 @@ use core::mem;
 
 use bytes::Bytes;
 
-use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
+use crate::base::id::{ConnId, Index, LogId, NodeId, Term};
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::members::Configuration;
@@ -56,14 +56,13 @@ pub struct TestCluster {
 impl TestCluster {
     /// A new cluster as shipped, apart from `change`. The first member leads.
     pub fn new(size: usize, change: impl FnMut(&mut NodeConfig)) -> Self {
-        Self::on_stores(vec![MemoryStore::new(); size], change).with_leader()
+        Self::on_stores(vec![MemoryStore::default(); size], change).with_leader()
     }
 
     /// Lets the first member win an election.
     #[must_use]
     pub fn with_leader(mut self) -> Self {
-        let (tag, wish) = (0, Admin::Campaign);
-        self.tell(0, NodeInput::Admin { tag, wish });
+        self.tell(0, NodeInput::admin(0, Admin::Campaign));
         let is_ready =
             |node: &Node| node.view().machine().initialised() && node.view().leader().is_some();
         self.run_until(|cluster| cluster.nodes.iter().all(is_ready));
@@ -314,20 +313,13 @@ const fn id_of(member: usize) -> NodeId {
 /// A client's request for a new session.
 #[must_use]
 pub const fn new_session(timeout_ms: u32) -> Connect {
-    Connect {
-        session: SessionId(0),
-        password: [0; 16],
-        timeout_ms,
-        last_zxid: Index(0),
-        read_only: false,
-        replaces: None,
-    }
+    Connect::new(timeout_ms)
 }
 
 /// A store that holds only this snapshot, like that of a member which has just installed it.
 #[must_use]
 pub fn store_with(SnapshotImage { meta, parts }: SnapshotImage) -> MemoryStore {
-    let mut store = MemoryStore::new();
+    let mut store = MemoryStore::default();
     let count = parts.len() as u32;
     for (number, bytes) in (0..).zip(parts) {
         let part = SavePart {

@@ -223,7 +223,7 @@ impl Lifecycle {
                 .cloned()
                 .unwrap_or_default(),
             clients: it.clients.clone(),
-            standing: MemberRole::Voter,
+            role: MemberRole::Voter,
         });
         Configuration::new(members.collect())
     }

@@ -86,7 +86,7 @@ impl Lifecycle {
             replica: peer.replica.number(),
             address: listed.unwrap_or(&peer.address).clone(),
             clients: peer.clients.clone(),
-            standing: if peer.learner {
+            role: if peer.learner {
                 MemberRole::Learner
             } else {
                 MemberRole::Voter
@@ -133,13 +133,13 @@ impl Lifecycle {
             // Clients are waiting for the voters.
             let observers = import.observers.iter().filter(|_| !self.is_provisional());
             let servers = voters.chain(observers.map(|it| (it, MemberRole::Learner)));
-            all.extend(servers.map(|((id, address), standing)| Candidate {
+            all.extend(servers.map(|((id, address), role)| Candidate {
                 member: Member {
                     id: *id,
                     replica: ReplicaId(0),
                     address: address.clone(),
                     clients: String::new(),
-                    standing,
+                    role,
                 },
                 reason: Reason::Swap,
             }));

@@ -136,7 +136,7 @@ fn server(line: &str) -> Option<(Member, u16)> {
         .rsplit_once(':')
         .unwrap_or((ANYWHERE, clients.trim()));
     let client_port = client_port.parse::<u16>().ok()?;
-    let (standing, peers) = match peers.rsplit_once(':')? {
+    let (role, peers) = match peers.rsplit_once(':')? {
         (peers, "participant") => (MemberRole::Voter, peers),
         (peers, "observer") => (MemberRole::Learner, peers),
         _ => (MemberRole::Voter, peers),
@@ -153,7 +153,7 @@ fn server(line: &str) -> Option<(Member, u16)> {
             replica: ReplicaId(0),
             address: String::from(address),
             clients: format!("{client_host}:{client_port}"),
-            standing,
+            role,
         };
         (member, election)
     })
@@ -166,13 +166,13 @@ mod tests {
     use crate::base::id::Index;
     use alloc::vec;
 
-    fn of(id: u64, address: &str, clients: &str, standing: MemberRole) -> Member {
+    fn of(id: u64, address: &str, clients: &str, role: MemberRole) -> Member {
         Member {
             id: NodeId(id),
             replica: ReplicaId(0),
             address: address.into(),
             clients: clients.into(),
-            standing,
+            role,
         }
     }
 

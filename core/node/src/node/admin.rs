@@ -34,24 +34,24 @@ pub(super) struct PendingAdmin {
     /// Changes of the members, and of a mirrored ZooKeeper, by the ticket of their command.
     pub(super) changes: LiteMap<u64, u64>,
     /// What each change of the members asks for, by its ticket.
-    pub(super) wishes: LiteMap<u64, Change>,
+    pub(super) requested_changes: LiteMap<u64, Change>,
 }
 
 impl PendingAdmin {
     /// Ends the requests whose outcome shows in the state. A node with peers steps often enough for
     /// this to need no timer.
     pub(super) fn step(&mut self, clients: &mut Clients, replica: &mut Replica) {
-        if self.wishes.is_empty() {
+        if self.requested_changes.is_empty() {
             return;
         }
-        self.wishes
+        self.requested_changes
             .retain(|ticket, _| self.changes.contains_key(ticket));
         // The previous release may still lead at a level where a change ends as a whole.
         if !replica.machine.has_lasting_changes() {
             return;
         }
         // Several requests can share the pending change, and each ends once its own part is met.
-        for (ticket, wish) in &self.wishes {
+        for (ticket, requested) in &self.requested_changes {
             if !replica
                 .machine
                 .sessions
@@ -61,9 +61,9 @@ impl PendingAdmin {
             }
             clients.settle_admin(*ticket, replica);
             let members = replica.machine.members();
-            let result = if !members.wanted().meets(wish) {
+            let result = if !members.wanted().meets(requested) {
                 Err(CANCELLED.into())
-            } else if members.settled().meets(wish) {
+            } else if members.settled().meets(requested) {
                 Ok(())
             } else {
                 continue;
@@ -116,9 +116,9 @@ impl PendingAdmin {
             clients.settle_admin(ticket, replica);
             let members = replica.machine.members();
             // Another request may have amended the change since.
-            let both = members.pending().zip(self.wishes.get(&ticket));
+            let both = members.pending().zip(self.requested_changes.get(&ticket));
             let is_lasting = replica.machine.has_lasting_changes()
-                && both.is_some_and(|(it, wish)| it.target.meets(wish));
+                && both.is_some_and(|(it, requested)| it.target.meets(requested));
             let is_pending = is_lasting || members.is_pending_for(origin);
             if !is_pending {
                 let result = unknown("a snapshot has replaced the log");

@@ -7,7 +7,6 @@ use crate::request::{CloseReason, Error, Reply, Response};
 
 /// Why a request was refused, where its error code is ambiguous.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum RefusalCause {
     /// The write would exceed a hard quota.
     Quota,
@@ -85,7 +84,6 @@ pub(super) fn reply_at(
 
 /// Why a node closed a client connection. It converts into the [`CloseReason`] for the client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum CloseCause {
     /// The client closed the session.
     Closed,

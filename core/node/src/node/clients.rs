@@ -244,7 +244,6 @@ impl Clients {
             NodeRequest::Read(queries) => {
                 return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
             }
-            _ => return self.refuse(conn, tag, None, Error::Unimplemented.into(), replica),
         };
         let mut write = |request| self.write(conn, attachment, tag, &request, replica);
         let pending = match request {

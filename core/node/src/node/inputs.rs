@@ -62,7 +62,7 @@ impl Node {
                 replica.raft.written(replica.now, id, effects);
             }
             NodeInput::Saved(id) => self.snapshots.saved(id, replica, effects),
-            NodeInput::Admin { tag, wish } => self.take_admin(tag, wish, effects),
+            NodeInput::Admin { tag, wish: request } => self.take_admin(tag, request, effects),
             NodeInput::EndSession {
                 tag,
                 session,
@@ -258,7 +258,7 @@ impl Node {
         let command = command(origin);
         if let LogCommand::Reconfigure { request, .. } = &command {
             self.admin
-                .wishes
+                .requested_changes
                 .insert(origin.ticket, request.change.clone());
         }
         let command = wire::encode_log_command(&command);

@@ -77,6 +77,14 @@ impl SnapshotImage {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BootError(pub String);
 
+impl core::fmt::Display for BootError {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl core::error::Error for BootError {}
+
 /// An event for a node. Inputs of one step are handled in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -121,7 +129,7 @@ pub enum NodeInput {
         /// The connection.
         conn: ConnId,
     },
-    /// Clients whose requests were answered by `Node::read` since the last step. This keeps their sessions alive.
+    /// Clients whose requests were answered by `Node::read_at` or `Node::data_at` since the last step. This keeps their sessions alive.
     Touched {
         /// The connections in ascending order.
         conns: Vec<ConnId>,
@@ -270,6 +278,12 @@ impl NodeInput {
     pub fn client(conn: ConnId, tag: u64, request: impl Into<NodeRequest>) -> Self {
         let request = request.into();
         Self::Client { conn, tag, request }
+    }
+
+    /// A request of an operator.
+    #[must_use]
+    pub const fn admin(tag: u64, request: Admin) -> Self {
+        Self::Admin { tag, wish: request }
     }
 }
 

@@ -7,7 +7,6 @@ use crate::request::CloseReason;
 
 /// Why a member cannot serve clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Outage {
     /// The member is not, or no longer, in the cluster.
     NotMember,

@@ -103,7 +103,6 @@ pub struct SnapshotHealth {
 
 /// How much of the leader's snapshot and log a member has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct CopyProgress {
     /// Bytes that it has.
     pub copied: u64,

@@ -107,7 +107,7 @@ impl Alone {
     ) {
         self.configs[0] = NodeConfig::new(NodeId(1), members).for_server();
         change(&mut self.configs[0]);
-        self.stores[0] = MemoryStore::new();
+        self.stores[0] = MemoryStore::default();
         self.restart(0);
         self.heard.clear();
     }

@@ -67,7 +67,7 @@ impl Leadership {
     ) {
         for id in audience {
             let place = self.peers.binary_search_by_key(id, |peer| peer.id);
-            let role = configuration.member(*id).map(|member| member.standing);
+            let role = configuration.member(*id).map(|member| member.role);
             let (Ok(at) | Err(at)) = place;
             match place {
                 Err(_) => self.peers.insert(at, Progress::new(*id, next, now)),

@@ -441,7 +441,7 @@ fn hash(before: u64, entry: &Entry) -> u64 {
         Payload::Command(bytes) => bytes,
         Payload::Membership(configuration) => {
             return configuration.members().iter().fold(state, |state, member| {
-                let state = mix(mix(state, member.id.0), member.standing as u64);
+                let state = mix(mix(state, member.id.0), member.role as u64);
                 let replica = member.replica.0;
                 let state = mix(mix(state, replica as u64), (replica >> 64) as u64);
                 member

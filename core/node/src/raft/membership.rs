@@ -41,7 +41,7 @@ struct Placed {
 impl Placed {
     fn votes(&self, id: NodeId, replica: ReplicaId) -> bool {
         let member = self.configuration.member(id);
-        member.is_some_and(|own| own.replica == replica && own.standing != MemberRole::Learner)
+        member.is_some_and(|own| own.replica == replica && own.role != MemberRole::Learner)
     }
 }
 
@@ -183,7 +183,7 @@ impl Raft {
             Step::Joint(next) => {
                 let incoming = |id: &NodeId| {
                     next.member(*id)
-                        .is_some_and(|member| member.standing == MemberRole::Incoming)
+                        .is_some_and(|member| member.role == MemberRole::Incoming)
                 };
                 // A voter that is far behind could stall commits (dissertation, section 4.2.1).
                 if let Some(learner) = next

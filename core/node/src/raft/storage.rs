@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::id::Index;
+use crate::base::id::{Index, Term};
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 
 /// The content of one write. Its records are applied in this order, and a crash may tear the write between
@@ -26,4 +26,19 @@ pub struct Records {
     pub commit_hint: Option<Index>,
     /// Whether the write must be synced before it is reported.
     pub sync: bool,
+}
+
+impl Records {
+    /// The first write to a new member's disk, which distinguishes it from one that has lost its data.
+    #[must_use]
+    pub fn format() -> Self {
+        Self {
+            vote: Some(Vote {
+                term: Term(1),
+                ..Vote::default()
+            }),
+            sync: true,
+            ..Self::default()
+        }
+    }
 }

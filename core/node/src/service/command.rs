@@ -36,7 +36,6 @@ pub struct Origin {
 
 /// A command, the payload of a log entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum LogCommand {
     /// Sets the constants of the cluster. The first leader proposes them before anything else, and only the
     /// first `Init` counts.

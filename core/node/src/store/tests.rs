@@ -7,6 +7,7 @@ use bytes::Bytes;
 use super::*;
 use crate::base::id::{ConnId, LogId, NodeId, Term};
 use crate::base::time::{Span, Time};
+use crate::config::NodeConfig;
 use crate::internal::test_cluster::TestCluster;
 use crate::node::{Admin, Node, NodeInput, NodeOutput};
 use crate::raft::message::{Payload, SnapshotMeta};
@@ -24,8 +25,8 @@ fn cluster() -> TestCluster {
 }
 
 fn take_snapshot(cluster: &mut TestCluster, member: usize) {
-    let wish = Admin::TakeSnapshot;
-    cluster.tell(member, NodeInput::Admin { tag: 0, wish });
+    let request = Admin::TakeSnapshot;
+    cluster.tell(member, NodeInput::admin(0, request));
     cluster.pass(100);
 }
 
@@ -204,7 +205,7 @@ fn install(index: u64) -> Records {
 
 #[test]
 fn a_received_snapshot_drops_a_longer_log_and_an_abandoned_snapshot() {
-    let mut store = MemoryStore::new();
+    let mut store = MemoryStore::default();
     store.write(append(&[1, 2, 3, 4])).unwrap();
     for part in [part(1, 0, false), part(2, 0, false), part(2, 1, true)] {
         store.save(part).unwrap();
@@ -221,7 +222,7 @@ fn a_received_snapshot_drops_a_longer_log_and_an_abandoned_snapshot() {
 
 #[test]
 fn outputs_out_of_order_are_refused_and_change_nothing() {
-    let mut store = MemoryStore::new();
+    let mut store = MemoryStore::default();
     store.write(append(&[1, 2])).unwrap();
     store.save(part(2, 0, false)).unwrap();
     let before = store.boot();
@@ -242,4 +243,22 @@ fn outputs_out_of_order_are_refused_and_change_nothing() {
     assert_eq!(store.boot(), before);
     store.save(part(2, 1, true)).unwrap();
     store.write(install(2)).unwrap();
+}
+
+#[test]
+fn a_node_opens_only_a_formatted_store_and_only_at_a_date() {
+    let open = |store: MemoryStore, now| {
+        let config = NodeConfig::new(NodeId(1), [1, 2, 3].map(NodeId).into());
+        Node::open(config, store.boot(), [7; 32], now).map(drop)
+    };
+    let date = Time(1_800_000_000_000_000);
+    let mut written = MemoryStore::default();
+    written.write(Records::format()).unwrap();
+    assert_eq!(written.boot(), MemoryStore::format().boot());
+    assert_eq!(open(written, date), Ok(()));
+
+    let lost = open(MemoryStore::default(), date).unwrap_err();
+    assert!(lost.0.contains("member 1 is blank"), "{lost}");
+    let uptime = open(MemoryStore::format(), Time(86_400_000_000)).unwrap_err();
+    assert!(uptime.0.contains("since 1970"), "{uptime}");
 }

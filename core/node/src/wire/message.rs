@@ -14,7 +14,6 @@ use crate::raft::message as raft;
 /// The fields and the order of the variants are frozen, because members of two versions talk to
 /// each other during an upgrade. `tests/released/golden` holds their bytes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum PeerMessage {
     /// A message of Raft.
     Raft(raft::Message),

@@ -100,12 +100,12 @@ pub enum Event {
     },
     /// The session may have expired: the server has answered no request sent within the last two thirds of the session
     /// timeout.
-    Unsure {
+    Suspended {
         /// The session.
         session: SessionId,
     },
-    /// A server replied after `Unsure`, so the session is still alive.
-    Sure {
+    /// A server replied after `Suspended`, so the session is still alive.
+    Resumed {
         /// The session.
         session: SessionId,
     },

@@ -16,7 +16,7 @@ impl Client {
         if self.doubts() <= now {
             self.is_unsure = true;
             let session = self.session;
-            self.tell(Event::Unsure { session }, out);
+            self.tell(Event::Suspended { session }, out);
         }
         match self.state {
             State::Away(at) if at <= now => self.connect(now, out),
@@ -201,7 +201,7 @@ impl Client {
         let is_stale = self.sure_until <= now;
         if !is_stale && core::mem::take(&mut self.is_unsure) {
             let session = self.session;
-            self.tell(Event::Sure { session }, out);
+            self.tell(Event::Resumed { session }, out);
         }
     }
 

@@ -198,7 +198,7 @@ fn a_session_without_a_reply_for_two_thirds_of_its_timeout_is_unsure_until_it_is
     let mut bench = Bench::attached();
     let sure_until = bench.now + Span(TIMEOUT.0 / 3 * 2);
     let session = SessionId(5);
-    while !bench.events().contains(&Event::Unsure { session }) {
+    while !bench.events().contains(&Event::Suspended { session }) {
         assert!(bench.now <= sure_until, "it was never unsure");
         bench.wake();
     }
@@ -222,7 +222,7 @@ fn a_session_without_a_reply_for_two_thirds_of_its_timeout_is_unsure_until_it_is
         resumed: true,
     };
     assert!(
-        events.ends_with(&[connected, Event::Sure { session }]),
+        events.ends_with(&[connected, Event::Resumed { session }]),
         "{events:?}"
     );
 }
@@ -374,11 +374,11 @@ fn heard(bench: &mut Bench, events: &[WatchEvent]) -> Vec<WatchEvent> {
     for event in events.iter().cloned() {
         bench.input(Input::Watch { link, event });
     }
-    let told = bench.events().into_iter().filter_map(|event| match event {
+    let reported = bench.events().into_iter().filter_map(|event| match event {
         Event::Watch(event) => Some(event),
         _ => None,
     });
-    told.collect()
+    reported.collect()
 }
 
 #[test]

@@ -74,9 +74,9 @@ impl Barrier {
 }
 
 impl Recipe for Barrier {
-    type Told = BarrierEvent;
+    type Event = BarrierEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             Looking::Idle => RecipeStatus::Idle,
             Looking::Waiting => RecipeStatus::Waiting,
@@ -105,7 +105,7 @@ impl Steps for Barrier {
             Answer::Yes(_) => self.state = Looking::Waiting,
             Answer::No(error) => {
                 self.state = Looking::Idle;
-                out.tell(match error {
+                out.emit(match error {
                     Error::NoNode => BarrierEvent::Open,
                     error => BarrierEvent::Failed(error),
                 });
@@ -290,9 +290,9 @@ impl DoubleBarrier {
         self.state = State::Watching(name);
     }
 
-    fn end(&mut self, state: State, told: DoubleBarrierEvent, out: &mut Out<DoubleBarrierEvent>) {
+    fn end(&mut self, state: State, event: DoubleBarrierEvent, out: &mut Out<DoubleBarrierEvent>) {
         self.state = state;
-        out.tell(told);
+        out.emit(event);
     }
 
     /// The next step to leave, given the parties that are still inside. The party with the lowest name leaves last and
@@ -318,9 +318,9 @@ impl DoubleBarrier {
 }
 
 impl Recipe for DoubleBarrier {
-    type Told = DoubleBarrierEvent;
+    type Event = DoubleBarrierEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Outside => RecipeStatus::Idle,
             State::Waiting | State::Lingering(_) => RecipeStatus::Waiting,
@@ -484,7 +484,7 @@ mod tests {
     struct Party {
         barrier: DoubleBarrier,
         asked: Vec<String>,
-        told: Vec<DoubleBarrierEvent>,
+        events: Vec<DoubleBarrierEvent>,
     }
 
     impl Party {
@@ -493,7 +493,7 @@ mod tests {
             let mut party = Self {
                 barrier: DoubleBarrier::new("/b", 2, 1, Bytes::new()),
                 asked: Vec::new(),
-                told: Vec::new(),
+                events: Vec::new(),
             };
             party.act(DoubleBarrier::enter);
             party.answer(Err(Error::NoNode));
@@ -507,7 +507,7 @@ mod tests {
         fn act(&mut self, act: impl FnOnce(&mut DoubleBarrier, &mut Out<DoubleBarrierEvent>)) {
             let mut out = Out::default();
             act(&mut self.barrier, &mut out);
-            self.told.append(&mut out.told);
+            self.events.append(&mut out.events);
             self.asked
                 .extend(out.requests.into_iter().map(|request| match request {
                     Request::Read(read) => read.path,
@@ -539,15 +539,15 @@ mod tests {
     fn a_party_enters_although_ready_is_gone_again() {
         let mut waits = Party::that_counts();
         waits.is_alone();
-        assert_eq!(waits.told, []);
+        assert_eq!(waits.events, []);
         waits.sees_ready(EventKind::NodeCreated);
-        assert_eq!(waits.told, [DoubleBarrierEvent::Entered]);
+        assert_eq!(waits.events, [DoubleBarrierEvent::Entered]);
 
         let mut counts = Party::that_counts();
         counts.sees_ready(EventKind::NodeCreated);
-        assert_eq!(counts.told, []);
+        assert_eq!(counts.events, []);
         counts.is_alone();
-        assert_eq!(counts.told, [DoubleBarrierEvent::Entered]);
+        assert_eq!(counts.events, [DoubleBarrierEvent::Entered]);
     }
 
     #[test]
@@ -566,7 +566,7 @@ mod tests {
                 assert_eq!(party.asked[3..], ["/b/ready", "/b/ready"]);
                 party.answer(Ok(Response::Deleted));
             }
-            assert_eq!(party.told, [DoubleBarrierEvent::Entered]);
+            assert_eq!(party.events, [DoubleBarrierEvent::Entered]);
         }
     }
 
@@ -575,7 +575,7 @@ mod tests {
         let mut party = Party::that_counts();
         party.sees_ready(EventKind::NodeDeleted);
         party.is_alone();
-        assert_eq!(party.told, []);
+        assert_eq!(party.events, []);
         assert_eq!(party.asked.last(), Some(&party.barrier.ready_path()));
     }
 }

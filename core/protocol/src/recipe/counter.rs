@@ -87,9 +87,9 @@ impl Counter {
         }
     }
 
-    fn end(&mut self, told: CounterEvent, out: &mut Out<CounterEvent>) {
+    fn end(&mut self, event: CounterEvent, out: &mut Out<CounterEvent>) {
         self.additions.pop_front();
-        out.tell(told);
+        out.emit(event);
         self.read(out);
     }
 
@@ -114,9 +114,9 @@ impl Counter {
 }
 
 impl Recipe for Counter {
-    type Told = CounterEvent;
+    type Event = CounterEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,

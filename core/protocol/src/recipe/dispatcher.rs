@@ -288,7 +288,7 @@ impl Dispatcher {
     fn end(&mut self, id: u64, event: JobEvent, out: &mut Events) {
         self.unassign(id);
         if let Some(worker) = self.workers.remove(id) {
-            out.tell((id, worker.failure.unwrap_or(event)));
+            out.emit((id, worker.failure.unwrap_or(event)));
         }
     }
 
@@ -328,9 +328,9 @@ impl Dispatcher {
 }
 
 impl Recipe for Dispatcher {
-    type Told = (u64, JobEvent);
+    type Event = (u64, JobEvent);
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         if self.is_retired && self.is_done() {
             RecipeStatus::Idle
         } else if matches!(self.step, Step::Ready) {
@@ -397,7 +397,7 @@ impl Steps for Dispatcher {
 
     fn suspended(&mut self, out: &mut Events) {
         for id in self.workers.select(|it| it.job.is_some()) {
-            out.tell((id, JobEvent::Suspended));
+            out.emit((id, JobEvent::Suspended));
         }
     }
 

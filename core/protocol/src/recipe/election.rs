@@ -74,10 +74,10 @@ impl Election {
 }
 
 impl Recipe for Election {
-    type Told = ElectionEvent;
+    type Event = ElectionEvent;
 
-    fn standing(&self) -> RecipeStatus {
-        self.lock.standing()
+    fn status(&self) -> RecipeStatus {
+        self.lock.status()
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
@@ -102,7 +102,7 @@ fn translated(out: &mut Out<ElectionEvent>, act: impl FnOnce(&mut Out<lock::Lock
     let mut inner = Out::default();
     act(&mut inner);
     out.requests.append(&mut inner.requests);
-    let told = inner.told.into_iter().map(|told| match told {
+    let event = inner.events.into_iter().map(|event| match event {
         lock::LockEvent::Acquired { token } => ElectionEvent::Elected { token },
         lock::LockEvent::Suspended => ElectionEvent::Suspended,
         lock::LockEvent::Resumed => ElectionEvent::Resumed,
@@ -110,5 +110,5 @@ fn translated(out: &mut Out<ElectionEvent>, act: impl FnOnce(&mut Out<lock::Lock
         lock::LockEvent::Released => ElectionEvent::Withdrawn,
         lock::LockEvent::Failed(error) => ElectionEvent::Failed(error),
     });
-    out.told.extend(told);
+    out.events.extend(event);
 }

@@ -133,23 +133,23 @@ impl Member {
     fn joined(&mut self, token: Index, out: &mut Out<MemberEvent>) {
         if self.wanted {
             self.state = Joining::Joined;
-            out.tell(MemberEvent::Joined { token });
+            out.emit(MemberEvent::Joined { token });
         } else {
             self.delete(out);
         }
     }
 
-    fn end(&mut self, told: MemberEvent, out: &mut Out<MemberEvent>) {
+    fn end(&mut self, event: MemberEvent, out: &mut Out<MemberEvent>) {
         self.wanted = false;
         self.state = Joining::Idle;
-        out.tell(told);
+        out.emit(event);
     }
 }
 
 impl Recipe for Member {
-    type Told = MemberEvent;
+    type Event = MemberEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             Joining::Idle => RecipeStatus::Idle,
             Joining::Joined => RecipeStatus::Holding { token: None },
@@ -170,7 +170,7 @@ impl Recipe for Member {
     }
 
     fn held_znode_deleted(&mut self, out: &mut Out<MemberEvent>) {
-        out.tell(MemberEvent::Lost);
+        out.emit(MemberEvent::Lost);
         self.anew(out);
     }
 }
@@ -217,7 +217,7 @@ impl Steps for Member {
             }
             (Joining::Examining, Answer::No(Error::NoNode)) => self.anew(out),
             (Joining::Leaving, Answer::Yes(_) | Answer::No(Error::NoNode)) => {
-                out.tell(MemberEvent::Left);
+                out.emit(MemberEvent::Left);
                 self.state = Joining::Idle;
                 if self.wanted {
                     self.anew(out);
@@ -232,19 +232,19 @@ impl Steps for Member {
 
     fn suspended(&mut self, out: &mut Out<MemberEvent>) {
         if self.state == Joining::Joined {
-            out.tell(MemberEvent::Suspended);
+            out.emit(MemberEvent::Suspended);
         }
     }
 
     fn resumed(&mut self, out: &mut Out<MemberEvent>) {
         if self.state == Joining::Joined {
-            out.tell(MemberEvent::Resumed);
+            out.emit(MemberEvent::Resumed);
         }
     }
 
     fn expired(&mut self, out: &mut Out<MemberEvent>) {
         if self.state == Joining::Joined {
-            out.tell(MemberEvent::Lost);
+            out.emit(MemberEvent::Lost);
         }
         if self.state != Joining::Idle {
             self.anew(out);
@@ -356,7 +356,7 @@ impl GroupWatcher {
         let present: Vec<GroupMember> = self.known.values().cloned().collect();
         if self.reported.as_ref() != Some(&present) {
             self.reported = Some(present.clone());
-            out.tell(GroupEvent::Present(present));
+            out.emit(GroupEvent::Present(present));
         }
         if self.is_stale {
             self.list(out);
@@ -365,9 +365,9 @@ impl GroupWatcher {
 }
 
 impl Recipe for GroupWatcher {
-    type Told = GroupEvent;
+    type Event = GroupEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             Calling::Idle => RecipeStatus::Idle,
             Calling::Waiting => RecipeStatus::Waiting,
@@ -437,7 +437,7 @@ impl Steps for GroupWatcher {
             (Calling::Looking, Answer::Unknown) => self.look(out),
             (_, Answer::No(error)) => {
                 self.state = Calling::Idle;
-                out.tell(GroupEvent::Failed(error));
+                out.emit(GroupEvent::Failed(error));
             }
             // A reply that fits no open request changes nothing.
             (state, _) => self.state = state,
@@ -493,7 +493,7 @@ mod tests {
                 data: Bytes::new(),
                 token: stat.czxid,
             };
-            assert_eq!(out.told, [GroupEvent::Present([member].into())]);
+            assert_eq!(out.events, [GroupEvent::Present([member].into())]);
             assert_eq!(out.requests, [read(ReadKind::Children, "/g".into(), true)]);
         }
     }

@@ -64,7 +64,7 @@ impl LeaderWatcher {
     fn report(&mut self, leader: Option<GroupMember>, out: &mut Out<LeaderEvent>) {
         if self.reported.as_ref() != Some(&leader) {
             self.reported = Some(leader.clone());
-            out.tell(Ok(leader));
+            out.emit(Ok(leader));
         }
         if self.follows && self.is_stale {
             self.start(out);
@@ -82,9 +82,9 @@ impl LeaderWatcher {
 }
 
 impl Recipe for LeaderWatcher {
-    type Told = LeaderEvent;
+    type Event = LeaderEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Idle => RecipeStatus::Idle,
             State::Waiting => RecipeStatus::Waiting,
@@ -129,7 +129,7 @@ impl Steps for LeaderWatcher {
                 self.report(Some(GroupMember { name, data, token }), out);
             }
             (_, Answer::Yes(_) | Answer::Unknown | Answer::No(Error::NoNode)) => self.start(out),
-            (_, Answer::No(error)) => out.tell(Err(error)),
+            (_, Answer::No(error)) => out.emit(Err(error)),
         }
     }
 

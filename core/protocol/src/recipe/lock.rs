@@ -261,10 +261,10 @@ impl Lock {
         }
     }
 
-    fn end(&mut self, told: LockEvent, out: &mut Out<LockEvent>) {
+    fn end(&mut self, event: LockEvent, out: &mut Out<LockEvent>) {
         self.wanted = false;
         self.state = State::Idle;
-        out.tell(told);
+        out.emit(event);
     }
 
     /// Acquires the lock, or looks for the contender that comes first.
@@ -300,7 +300,7 @@ impl Lock {
                 self.state = State::Looking(place, path);
             }
             None => {
-                out.tell(LockEvent::Acquired { token: place.token });
+                out.emit(LockEvent::Acquired { token: place.token });
                 self.state = State::Held(place);
             }
         }
@@ -308,9 +308,9 @@ impl Lock {
 }
 
 impl Recipe for Lock {
-    type Told = LockEvent;
+    type Event = LockEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match &self.state {
             State::Idle => RecipeStatus::Idle,
             State::Waiting(..) => RecipeStatus::Waiting,
@@ -431,13 +431,13 @@ impl Steps for Lock {
 
     fn suspended(&mut self, out: &mut Out<LockEvent>) {
         if self.token().is_some() {
-            out.tell(LockEvent::Suspended);
+            out.emit(LockEvent::Suspended);
         }
     }
 
     fn resumed(&mut self, out: &mut Out<LockEvent>) {
         if self.token().is_some() {
-            out.tell(LockEvent::Resumed);
+            out.emit(LockEvent::Resumed);
         }
     }
 
@@ -501,7 +501,7 @@ mod tests {
             }
             lock.answered(&gone, &mut out);
             assert_eq!(out.requests, [delete("/l/own".into())]);
-            assert_eq!(out.told, [LockEvent::Released]);
+            assert_eq!(out.events, [LockEvent::Released]);
         }
     }
 

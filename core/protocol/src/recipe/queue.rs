@@ -152,7 +152,7 @@ impl Producer {
     fn end(&mut self, event: ProducerEvent, out: &mut Out<ProducerEvent>) {
         self.values.pop_front();
         self.singles = self.singles.saturating_sub(1);
-        out.tell(event);
+        out.emit(event);
     }
 
     fn stored(
@@ -212,9 +212,9 @@ impl Producer {
 }
 
 impl Recipe for Producer {
-    type Told = ProducerEvent;
+    type Event = ProducerEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             Putting::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,

@@ -86,12 +86,12 @@ impl<R: Recipe> Runner<R> {
     /// Gives the recipe a command.
     pub fn send(
         &mut self,
-        command: impl FnOnce(&mut R, &mut Out<R::Told>),
-        out: &mut RunnerOutput<R::Told>,
+        command: impl FnOnce(&mut R, &mut Out<R::Event>),
+        out: &mut RunnerOutput<R::Event>,
     ) {
         let mut inner = Out::default();
         command(&mut self.recipe, &mut inner);
-        out.events.append(&mut inner.told);
+        out.events.append(&mut inner.events);
         for request in inner.requests {
             self.submit(request, out);
         }
@@ -109,7 +109,7 @@ impl<R: Recipe> Runner<R> {
     }
 
     /// Handles an event of the session, or the outcome of one of this runner's requests.
-    pub fn handle(&mut self, event: &Event, out: &mut RunnerOutput<R::Told>) {
+    pub fn handle(&mut self, event: &Event, out: &mut RunnerOutput<R::Event>) {
         match event {
             Event::Done { id, outcome } => {
                 return match self.calls.remove(id) {
@@ -132,13 +132,13 @@ impl<R: Recipe> Runner<R> {
         self.send(|recipe, out| recipe.handle(event, out), out);
     }
 
-    fn ask(&mut self, request: Request, purpose: Purpose, out: &mut RunnerOutput<R::Told>) {
+    fn ask(&mut self, request: Request, purpose: Purpose, out: &mut RunnerOutput<R::Event>) {
         self.last_call += 1;
         self.calls.insert(self.last_call, purpose);
         out.requests.push((self.last_call, request));
     }
 
-    fn submit(&mut self, mut request: Request, out: &mut RunnerOutput<R::Told>) {
+    fn submit(&mut self, mut request: Request, out: &mut RunnerOutput<R::Event>) {
         if !matches!(
             request,
             Request::Read(_) | Request::Write(Op::Create { .. })
@@ -160,12 +160,12 @@ impl<R: Recipe> Runner<R> {
         }
     }
 
-    fn create(&mut self, mut request: Request, acl: &[Acl], out: &mut RunnerOutput<R::Told>) {
+    fn create(&mut self, mut request: Request, acl: &[Acl], out: &mut RunnerOutput<R::Event>) {
         open_znodes(&mut request).for_each(|(_, list)| *list = acl.to_vec());
         self.ask(request, Purpose::Recipe, out);
     }
 
-    fn inherit(&mut self, waiting: Purpose, outcome: &Outcome, out: &mut RunnerOutput<R::Told>) {
+    fn inherit(&mut self, waiting: Purpose, outcome: &Outcome, out: &mut RunnerOutput<R::Event>) {
         let failed = |error| {
             Outcome::Answered(Reply {
                 zxid: Index(0),
@@ -204,7 +204,7 @@ impl<R: Recipe> Runner<R> {
         );
     }
 
-    fn answered(&mut self, event: &Event, outcome: &Outcome, out: &mut RunnerOutput<R::Told>) {
+    fn answered(&mut self, event: &Event, outcome: &Outcome, out: &mut RunnerOutput<R::Event>) {
         let answer = answer(outcome);
         if let Answer::Yes(Response::Created {
             path,
@@ -217,18 +217,18 @@ impl<R: Recipe> Runner<R> {
         self.send(|recipe, out| recipe.handle(event, out), out);
         // The znode of a contender that has failed would block all later ones.
         if matches!(answer, Answer::No(_))
-            && self.recipe.standing() == RecipeStatus::Idle
+            && self.recipe.status() == RecipeStatus::Idle
             && let Some(path) = self.own.take()
         {
             self.ask(delete(path), Purpose::Cleanup, out);
         }
     }
 
-    fn watch_answered(&mut self, path: &str, outcome: &Outcome, out: &mut RunnerOutput<R::Told>) {
+    fn watch_answered(&mut self, path: &str, outcome: &Outcome, out: &mut RunnerOutput<R::Event>) {
         if self.watched.as_deref() != Some(path) {
             return;
         }
-        match (answer(outcome), self.recipe.standing()) {
+        match (answer(outcome), self.recipe.status()) {
             (Answer::No(Error::NoNode), _) => self.deleted(out),
             // Another consumer's claim on the same entry has the same name.
             (
@@ -241,7 +241,7 @@ impl<R: Recipe> Runner<R> {
         }
     }
 
-    fn deleted(&mut self, out: &mut RunnerOutput<R::Told>) {
+    fn deleted(&mut self, out: &mut RunnerOutput<R::Event>) {
         self.own = None;
         self.send(R::held_znode_deleted, out);
     }

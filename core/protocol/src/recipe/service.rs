@@ -137,7 +137,7 @@ impl Directory {
 
     fn listed(&mut self, found: LiteMap<String, GroupMember>, out: &mut Out<DirectoryEvent>) {
         if !mem::replace(&mut self.has_reported, true) {
-            out.tell(DirectoryEvent::All(found.values().cloned().collect()));
+            out.emit(DirectoryEvent::All(found.values().cloned().collect()));
             self.known = found;
         } else {
             let gone = self.known.keys().filter(|name| !found.contains_key(*name));
@@ -153,15 +153,15 @@ impl Directory {
 
     fn is_there(&mut self, member: GroupMember, out: &mut Out<DirectoryEvent>) {
         match self.known.insert(member.name.clone(), member.clone()) {
-            None => out.tell(DirectoryEvent::Came(member)),
-            Some(before) if before != member => out.tell(DirectoryEvent::Changed(member)),
+            None => out.emit(DirectoryEvent::Came(member)),
+            Some(before) if before != member => out.emit(DirectoryEvent::Changed(member)),
             Some(_) => {}
         }
     }
 
     fn went(&mut self, name: &str, out: &mut Out<DirectoryEvent>) {
         if let Some(member) = self.known.remove(name) {
-            out.tell(DirectoryEvent::Went(member));
+            out.emit(DirectoryEvent::Went(member));
         }
     }
 }
@@ -175,9 +175,9 @@ fn member(child: &Listed) -> GroupMember {
 }
 
 impl Recipe for Directory {
-    type Told = DirectoryEvent;
+    type Event = DirectoryEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Idle => RecipeStatus::Idle,
             State::Waiting => RecipeStatus::Waiting,
@@ -237,7 +237,7 @@ impl Steps for Directory {
             }
             (_, Answer::No(error)) => {
                 self.state = State::Idle;
-                out.tell(DirectoryEvent::Failed(error));
+                out.emit(DirectoryEvent::Failed(error));
             }
             // A reply that fits no open request changes nothing.
             (state, _) => self.state = state,

@@ -164,77 +164,77 @@ pub enum RecipeEvent {
         /// The path of the lock.
         path: String,
         /// The event.
-        told: lock::LockEvent,
+        event: lock::LockEvent,
     },
     /// An event from a candidate.
     Election {
         /// The path of the election.
         path: String,
         /// The event.
-        told: election::ElectionEvent,
+        event: election::ElectionEvent,
     },
     /// An event from a producer.
     Put {
         /// The path of the queue.
         path: String,
         /// The event.
-        told: ProducerEvent,
+        event: ProducerEvent,
     },
     /// An event from a consumer.
     Take {
         /// The path of the queue.
         path: String,
         /// The event.
-        told: ConsumerEvent,
+        event: ConsumerEvent,
     },
     /// An event from a member of a group.
     Member {
         /// The path of the group.
         path: String,
         /// The event.
-        told: MemberEvent,
+        event: MemberEvent,
     },
     /// An event from a watcher of a group.
-    Roll {
+    Group {
         /// The path of the group.
         path: String,
         /// The event.
-        told: GroupEvent,
+        event: GroupEvent,
     },
     /// An event from a party of a double barrier.
     Barrier {
         /// The path of the barrier.
         path: String,
         /// The event.
-        told: barrier::DoubleBarrierEvent,
+        event: barrier::DoubleBarrierEvent,
     },
     /// An event from a counter.
     Counter {
         /// The path of the counter.
         path: String,
         /// The event.
-        told: counter::CounterEvent,
+        event: counter::CounterEvent,
     },
     /// An event from a reader of settings.
     Read {
         /// The path of the settings.
         path: String,
         /// The event.
-        told: SettingsEvent,
+        event: SettingsEvent,
     },
     /// An event from a writer of settings.
     Changed {
         /// The path of the settings.
         path: String,
         /// The event.
-        told: Written,
+        event: Written,
     },
     /// An event from a directory of a service.
     Directory {
         /// The path of the service's group.
         path: String,
         /// The event.
-        told: DirectoryEvent,
+        event: DirectoryEvent,
     },
 }
 
@@ -252,7 +252,7 @@ pub enum RecipeKind {
     /// Is a member of a group.
     Member,
     /// Watches the members of a group.
-    Roll,
+    Group,
     /// Enters and leaves a barrier together with other parties.
     Barrier,
     /// Adds to a number.
@@ -282,12 +282,12 @@ trait Runnable: Recipe {
     fn into_state(self) -> State;
     /// The recipe in this state, if it is of this type.
     fn of(state: &mut State) -> Option<&mut Self>;
-    fn event(path: String, told: Self::Told) -> RecipeEvent;
+    fn event(path: String, event: Self::Event) -> RecipeEvent;
 }
 
 /// Declares the state of each kind of recipe: its type, and the variant of its events.
 macro_rules! kinds {
-    ($($kind:ident($recipe:ty), $told:ident;)*) => {
+    ($($kind:ident($recipe:ty), $event:ident;)*) => {
         #[derive(Clone, PartialEq, Eq, Debug)]
         enum State {
             $($kind($recipe),)*
@@ -305,15 +305,15 @@ macro_rules! kinds {
                 }
             }
 
-            fn event(path: String, told: Self::Told) -> RecipeEvent {
-                RecipeEvent::$told { path, told }
+            fn event(path: String, event: Self::Event) -> RecipeEvent {
+                RecipeEvent::$event { path, event }
             }
         })*
 
         impl State {
-            fn standing(&self) -> (RecipeKind, RecipeStatus) {
+            fn status(&self) -> (RecipeKind, RecipeStatus) {
                 match self {
-                    $(Self::$kind(one) => (RecipeKind::$kind, one.standing()),)*
+                    $(Self::$kind(one) => (RecipeKind::$kind, one.status()),)*
                 }
             }
         }
@@ -336,7 +336,7 @@ kinds! {
     Producer(Producer), Put;
     Consumer(Taker), Take;
     Member(Member), Member;
-    Roll(GroupWatcher), Roll;
+    Group(GroupWatcher), Group;
     Barrier(DoubleBarrier), Barrier;
     Counter(Counter), Counter;
     Reader(Reader), Read;
@@ -358,7 +358,7 @@ pub struct RecipeOutput {
     /// Requests to send, each with the index of its recipe. Report each call's ID to [`RecipeSet::asked`].
     pub requests: Vec<(usize, Request)>,
     /// The recipes' events, in order.
-    pub told: Vec<RecipeEvent>,
+    pub events: Vec<RecipeEvent>,
 }
 
 /// Calls a recipe and collects its output.
@@ -367,14 +367,14 @@ fn run<R: Runnable>(
     place: usize,
     path: &str,
     recipe: &mut R,
-    act: impl FnOnce(&mut R, &mut Out<R::Told>),
+    act: impl FnOnce(&mut R, &mut Out<R::Event>),
 ) {
     let mut out = Out::default();
     act(recipe, &mut out);
     let requests = out.requests.into_iter().map(|request| (place, request));
     output.requests.extend(requests);
-    let event = |told| R::event(path.into(), told);
-    output.told.extend(out.told.into_iter().map(event));
+    let event = |event| R::event(path.into(), event);
+    output.events.extend(out.events.into_iter().map(event));
 }
 
 impl RecipeSet {
@@ -487,9 +487,9 @@ impl RecipeSet {
     }
 
     /// The kind, path and status of each recipe that was ever started.
-    pub fn standings(&self) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
+    pub fn statuses(&self) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
         self.recipes.iter().map(|one| {
-            let (kind, status) = one.state.standing();
+            let (kind, status) = one.state.status();
             (kind, &*one.path, status)
         })
     }
@@ -499,7 +499,7 @@ impl RecipeSet {
         let rolls = self.recipes.iter().filter(move |one| one.path == path);
         rolls.flat_map(|one| {
             let (roll, directory) = match &one.state {
-                State::Roll(roll) => (Some(roll.present()), None),
+                State::Group(roll) => (Some(roll.present()), None),
                 State::Directory(directory) => (None, Some(directory.present())),
                 _ => (None, None),
             };
@@ -540,7 +540,7 @@ impl RecipeSet {
         &mut self,
         (path, kind): Address<'_>,
         output: &mut RecipeOutput,
-        act: impl FnOnce(&mut R, &mut Out<R::Told>),
+        act: impl FnOnce(&mut R, &mut Out<R::Event>),
     ) {
         if let Some((place, recipe)) = self.find((path, kind)) {
             run(output, place, path, recipe, act);

@@ -207,7 +207,7 @@ impl Reader {
         // Servers that are behind refuse the client, so older settings come only from a restore.
         if self.reported.as_ref() != Some(&settings) {
             self.reported = Some(settings.clone());
-            out.tell(SettingsEvent::Now(settings));
+            out.emit(SettingsEvent::Now(settings));
         }
         if self.is_stale {
             self.look(out);
@@ -216,14 +216,14 @@ impl Reader {
 
     fn end(&mut self, error: Error, out: &mut Out<SettingsEvent>) {
         self.state = Reading::Idle;
-        out.tell(SettingsEvent::Failed(error));
+        out.emit(SettingsEvent::Failed(error));
     }
 }
 
 impl Recipe for Reader {
-    type Told = SettingsEvent;
+    type Event = SettingsEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             Reading::Idle => RecipeStatus::Idle,
             Reading::Waiting => RecipeStatus::Waiting,
@@ -402,7 +402,7 @@ impl Writer {
         self.updates.pop_front();
         // The next update has another mark.
         self.unique = self.unique.wrapping_add(1);
-        out.tell(written);
+        out.emit(written);
         self.begin(out);
     }
 
@@ -489,9 +489,9 @@ impl Writer {
 }
 
 impl Recipe for Writer {
-    type Told = Written;
+    type Event = Written;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             Writing::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,

@@ -13,14 +13,14 @@ pub struct Out<T> {
     /// Requests to send. Each public recipe has at most one request in flight.
     pub requests: Vec<Request>,
     /// The recipe's events, in order.
-    pub told: Vec<T>,
+    pub events: Vec<T>,
 }
 
 impl<T> Default for Out<T> {
     fn default() -> Self {
         Self {
             requests: Vec::new(),
-            told: Vec::new(),
+            events: Vec::new(),
         }
     }
 }
@@ -30,8 +30,8 @@ impl<T> Out<T> {
         self.requests.push(request);
     }
 
-    pub(crate) fn tell(&mut self, event: T) {
-        self.told.push(event);
+    pub(crate) fn emit(&mut self, event: T) {
+        self.events.push(event);
     }
 }
 
@@ -54,15 +54,13 @@ pub enum RecipeStatus {
 /// A state machine on top of a client.
 pub trait Recipe {
     /// The type of event that the recipe emits.
-    #[doc(alias = "Event")]
-    type Told;
+    type Event;
 
     /// Returns the recipe's status.
-    #[doc(alias = "status")]
-    fn standing(&self) -> RecipeStatus;
+    fn status(&self) -> RecipeStatus;
 
     /// Handles a client event: the outcome of this recipe's own request, or any other event.
-    fn handle(&mut self, event: &Event, out: &mut Out<Self::Told>);
+    fn handle(&mut self, event: &Event, out: &mut Out<Self::Event>);
 
     /// Gives a new recipe a random ID. A driver must call this if it may run several recipes for
     /// the same path in one session.
@@ -80,44 +78,44 @@ pub trait Recipe {
     }
 
     /// Handles the deletion of [`Recipe::held_znode`] by another client.
-    fn held_znode_deleted(&mut self, _out: &mut Out<Self::Told>) {}
+    fn held_znode_deleted(&mut self, _out: &mut Out<Self::Event>) {}
 }
 
 /// A recipe's handlers, one for each kind of event. [`Steps::dispatch`] routes events to them.
 pub(crate) trait Steps: Recipe {
     /// The client has connected. A recipe that was paused resumes.
-    fn connected(&mut self, session: SessionId, out: &mut Out<Self::Told>);
+    fn connected(&mut self, session: SessionId, out: &mut Out<Self::Event>);
 
     /// The recipe's request has completed.
-    fn answered(&mut self, outcome: &Outcome, out: &mut Out<Self::Told>);
+    fn answered(&mut self, outcome: &Outcome, out: &mut Out<Self::Event>);
 
     /// A watch fired. It may belong to another recipe.
-    fn fired(&mut self, _event: &WatchEvent, _out: &mut Out<Self::Told>) {}
+    fn fired(&mut self, _event: &WatchEvent, _out: &mut Out<Self::Event>) {}
 
     /// A persistent watch at this path may have missed changes.
-    fn overflowed(&mut self, _path: &str, _out: &mut Out<Self::Told>) {}
+    fn overflowed(&mut self, _path: &str, _out: &mut Out<Self::Event>) {}
 
     /// The session may have expired.
-    fn suspended(&mut self, _out: &mut Out<Self::Told>) {}
+    fn suspended(&mut self, _out: &mut Out<Self::Event>) {}
 
     /// The session turned out to be still alive.
-    fn resumed(&mut self, _out: &mut Out<Self::Told>) {}
+    fn resumed(&mut self, _out: &mut Out<Self::Event>) {}
 
     /// The session expired, and its watches and ephemeral znodes are gone.
-    fn expired(&mut self, _out: &mut Out<Self::Told>) {}
+    fn expired(&mut self, _out: &mut Out<Self::Event>) {}
 
     /// The session was closed.
-    fn closed(&mut self, _out: &mut Out<Self::Told>) {}
+    fn closed(&mut self, _out: &mut Out<Self::Event>) {}
 
     /// Calls the handler for an event.
-    fn dispatch(&mut self, event: &Event, out: &mut Out<Self::Told>) {
+    fn dispatch(&mut self, event: &Event, out: &mut Out<Self::Event>) {
         match event {
             Event::Connected { session, .. } => self.connected(*session, out),
             Event::Done { outcome, .. } => self.answered(outcome, out),
             Event::Watch(event) => self.fired(event, out),
             Event::Missed { path } => self.overflowed(path, out),
-            Event::Unsure { .. } => self.suspended(out),
-            Event::Sure { .. } => self.resumed(out),
+            Event::Suspended { .. } => self.suspended(out),
+            Event::Resumed { .. } => self.resumed(out),
             Event::Expired { .. } => self.expired(out),
             Event::Closed { .. } => self.closed(out),
             Event::Connecting { .. } | Event::Disconnected { .. } => {}

@@ -68,7 +68,7 @@ impl Subtree {
     }
 
     fn fail(&self, error: Error, out: &mut Out<SubtreeEvent>) {
-        out.tell(Err((error, self.current.clone())));
+        out.emit(Err((error, self.current.clone())));
     }
 
     fn list(&mut self, out: &mut Out<SubtreeEvent>) {
@@ -117,13 +117,13 @@ impl Subtree {
             // Going on in a new session could outlive the lock that the caller relies on.
             (_, Answer::Not | Answer::Unknown) => self.fail(Error::OutcomeUnknown, out),
             // Only a znode that exists has an ACL.
-            (State::Probing, Answer::Yes(_) | Answer::No(Error::NoAuth)) => out.tell(Ok(())),
+            (State::Probing, Answer::Yes(_) | Answer::No(Error::NoAuth)) => out.emit(Ok(())),
             (State::Probing, Answer::No(Error::NoNode)) => {
                 self.state = State::Creating(Ensure::begin(&self.root, out));
             }
             (State::Creating(ensure), _) => match ensure.answered(outcome, out) {
                 Ensured::Going(ensure) => self.state = State::Creating(ensure),
-                Ensured::Done => out.tell(Ok(())),
+                Ensured::Done => out.emit(Ok(())),
                 Ensured::Failed(error) => self.fail(error, out),
                 Ensured::Stopped => self.fail(Error::OutcomeUnknown, out),
             },
@@ -133,7 +133,7 @@ impl Subtree {
             }
             (_, Answer::Yes(_) | Answer::No(Error::NoNode)) => {
                 if self.current == self.root {
-                    return out.tell(Ok(()));
+                    return out.emit(Ok(()));
                 }
                 self.current = path::parent(&self.current).into();
                 self.list(out);
@@ -144,9 +144,9 @@ impl Subtree {
 }
 
 impl Recipe for Subtree {
-    type Told = SubtreeEvent;
+    type Event = SubtreeEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,

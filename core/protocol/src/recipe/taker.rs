@@ -76,7 +76,7 @@ impl Taker {
 
     /// Passes on the dispatcher's output, and lets it send its next request.
     fn flush(&mut self, mut inner: Out<(u64, JobEvent)>, out: &mut Events) {
-        for (_, event) in inner.told.drain(..) {
+        for (_, event) in inner.events.drain(..) {
             let before = self.state;
             let (state, event) = match (event, before) {
                 (JobEvent::Taken { name, value, token }, _) => {
@@ -91,7 +91,7 @@ impl Taker {
                 (JobEvent::Lost, _) => (State::Idle, ConsumerEvent::Lost),
             };
             self.state = state;
-            out.tell(event);
+            out.emit(event);
             if before == (State::GivingBack { takes_again: true }) {
                 self.start();
             }
@@ -102,20 +102,20 @@ impl Taker {
 }
 
 impl Recipe for Taker {
-    type Told = ConsumerEvent;
+    type Event = ConsumerEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Idle => RecipeStatus::Idle,
-            State::Waiting => self.dispatcher.standing(),
+            State::Waiting => self.dispatcher.status(),
             State::Holding(token) => RecipeStatus::Holding { token: Some(token) },
             State::Finishing | State::GivingBack { .. } => RecipeStatus::Busy,
         }
     }
 
     fn handle(&mut self, event: &Event, out: &mut Events) {
-        if let (Event::Sure { .. }, State::Holding(_)) = (event, self.state) {
-            out.tell(ConsumerEvent::Resumed);
+        if let (Event::Resumed { .. }, State::Holding(_)) = (event, self.state) {
+            out.emit(ConsumerEvent::Resumed);
         }
         let mut inner = Out::default();
         self.dispatcher.handle(event, &mut inner);

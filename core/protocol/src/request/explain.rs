@@ -35,7 +35,7 @@ pub enum Explained {
     /// The history of a session.
     Session {
         /// The session's status.
-        fate: SessionStatus,
+        status: SessionStatus,
         /// The server's history of ended sessions is complete after this zxid.
         since: Index,
     },

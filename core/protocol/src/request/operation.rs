@@ -10,7 +10,6 @@ use super::{Acl, CreateMode, Op, Read, ReadKind, Request};
 
 /// A client's request, as a node receives it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NodeRequest {
     /// A request that every feature level supports.
     Standard(Request),
@@ -54,7 +53,6 @@ impl<T> Batch<T> {
 
 /// An operation in a write.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Operation {
     /// One of ZooKeeper's operations.
     Standard(Op),
@@ -91,7 +89,6 @@ pub enum Operation {
 
 /// A query in a read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Query {
     /// One of ZooKeeper's reads.
     Standard(Read),

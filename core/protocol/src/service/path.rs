@@ -15,7 +15,6 @@ pub const MIRROR: &str = "/zookeeper/mirror";
 
 /// The rule that a path breaks. Its text is about the path: "it ends with /".
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum InvalidPath {
     /// The path does not start with a slash.
     Relative,

@@ -14,7 +14,7 @@ use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
 use crate::cluster_view::{ClusterView, Items, MemberView};
 use crate::flight::wire::{Pieces, Records};
-use crate::flight::{Header, Kind, Piece, Progress, Record, Recorder, Standing, What, empty};
+use crate::flight::{Header, Kind, MemberStatus, Piece, Progress, Record, Recorder, What, empty};
 use crate::raft::message::Entry;
 use crate::raft::note::Role;
 use crate::sim::{End, EventDetail, FlightId, LossReason, Packet, PacketBody, SimEvent};
@@ -59,7 +59,7 @@ struct Standpoint {
 struct State {
     /// Whether its own records tell of it. Until then, what others hear from it does.
     speaks: bool,
-    standing: Option<Standing>,
+    status: Option<MemberStatus>,
     progress: Progress,
     /// When it last heard its leader.
     heard: Option<Time>,
@@ -238,10 +238,10 @@ impl Recording {
                 self.at.members.remove(&node);
                 return Some(EventDetail::Died { node, lost: 0 });
             }
-            Happening::Standing(standing) => {
+            Happening::MemberStatus(status) => {
                 let state = self.at.members.entry(node).or_default();
                 state.speaks = true;
-                state.standing = Some(*standing);
+                state.status = Some(*status);
             }
             Happening::Progress(progress) => {
                 self.at.members.entry(node).or_default().proceed(*progress);
@@ -261,7 +261,7 @@ impl Recording {
                     from: End::Node(*peer),
                     to: End::Node(node),
                     sent: moment.time,
-                    cargo: PacketBody::PeerLost,
+                    body: PacketBody::PeerLost,
                 });
             }
             Happening::Lost(way) => {
@@ -272,7 +272,7 @@ impl Recording {
                     from: flight.from,
                     to: flight.to,
                     sent: flight.sent,
-                    cargo: flight.cargo,
+                    body: flight.body,
                     at_per_mille: 500,
                     why: LossReason::Down,
                 });
@@ -300,7 +300,7 @@ impl Recording {
             from: flight.from,
             to: flight.to,
             sent: flight.sent,
-            cargo: flight.cargo,
+            body: flight.body,
         }
     }
 
@@ -351,13 +351,13 @@ impl State {
             Kind::PreVoteReply | Kind::Forward | Kind::Touch | Kind::Digest => return,
             _ => Role::Follower,
         };
-        let old = self.standing;
+        let old = self.status;
         let term = match header.kind {
             // It has the term that the election would have.
             Kind::PreVote => Term(header.term.0.saturating_sub(1)),
             _ => header.term,
         };
-        self.standing = Some(Standing {
+        self.status = Some(MemberStatus {
             role,
             term,
             voted_for: (role == Role::Candidate).then_some(from),
@@ -453,21 +453,21 @@ impl ClusterView for Recording {
 
     fn member(&self, id: NodeId) -> Option<MemberView> {
         let state = self.at.members.get(&id)?;
-        let (standing, progress) = (state.standing?, state.progress);
+        let (status, progress) = (state.status?, state.progress);
         Some(MemberView {
             id,
-            role: standing.role,
-            halted: standing.halted,
-            term: standing.term,
-            voted_for: standing.voted_for,
-            leader: standing.leader,
+            role: status.role,
+            halted: status.halted,
+            term: status.term,
+            voted_for: status.voted_for,
+            leader: status.leader,
             commit: progress.commit,
             applied: progress.applied,
             durable: progress.durable,
-            first: standing.first,
+            first: status.first,
             last: progress.last,
             log_bytes: 0,
-            snapshot: standing.snapshot,
+            snapshot: status.snapshot,
             // Chance has set the timer, and no record says how.
             election_timer: (state.heard.unwrap_or(self.at.now), Time(0)),
             heard: state.heard,

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::clocks::{Clocks, Crossing};
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
-use crate::flight::{Header, Kind, Progress, Record, Recorder, Standing, What};
+use crate::flight::{Header, Kind, MemberStatus, Progress, Record, Recorder, What};
 use crate::node::Note;
 
 /// A message that arrived so long after it was sent is another one with the same header.
@@ -45,7 +45,7 @@ pub(super) enum Happening {
     Arrived(usize),
     PeerLost(NodeId),
     Note(Note),
-    Standing(Standing),
+    MemberStatus(MemberStatus),
     Progress(Progress),
     Sent(usize),
     Lost(usize),
@@ -59,7 +59,7 @@ impl Happening {
             Self::Booted => 0,
             Self::Arrived(_) | Self::PeerLost(_) => 1,
             Self::Note(_) => 2,
-            Self::Standing(_) | Self::Progress(_) => 3,
+            Self::MemberStatus(_) | Self::Progress(_) => 3,
             Self::Sent(_) => 4,
             Self::Lost(_) => 5,
             Self::Died => 6,
@@ -222,7 +222,7 @@ impl Timeline {
         for record in &member.records {
             let what = match &record.what {
                 What::Note(note) => Happening::Note(note.clone()),
-                What::Standing(standing) => Happening::Standing(*standing),
+                What::Status(status) => Happening::MemberStatus(*status),
                 What::Progress(progress) => Happening::Progress(*progress),
                 _ => continue,
             };

@@ -21,14 +21,13 @@ const SLICE: u64 = 10_000;
 
 /// A failing run whose faults are a list of interventions.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FailingRun {
     /// The configuration of the cluster. It draws no faults.
     pub config: SimSettings,
     /// The seed of all other chance: links, disks and clients.
     pub seed: u64,
     /// The interventions with their moments, in order.
-    pub deeds: Vec<(Time, SimAction)>,
+    pub interventions: Vec<(Time, SimAction)>,
     /// When the safety phase ends.
     pub until: Time,
     /// How the run fails.
@@ -49,7 +48,7 @@ impl FailingRun {
         let case = Self {
             config,
             seed,
-            deeds: outcome.deeds,
+            interventions: outcome.interventions,
             until: outcome.until,
             failure: outcome.failure?,
         };
@@ -74,7 +73,7 @@ impl FailingRun {
         Self {
             config: run.config,
             seed: self.seed,
-            deeds: run.interventions,
+            interventions: run.interventions,
             until: run.until,
             failure: run.failure,
         }
@@ -85,7 +84,7 @@ impl FailingRun {
     pub fn run(&self) -> Option<Failure> {
         let start = (self.config.clone(), self.seed);
         let judge = Judge::any_failure();
-        let mut trial = Trial::new(start, self.deeds.clone(), self.until, judge);
+        let mut trial = Trial::new(start, self.interventions.clone(), self.until, judge);
         let mut events = u64::MAX;
         trial.advance(&mut events);
         trial.judge.failure().cloned()
@@ -104,7 +103,7 @@ impl FailingRun {
         text += "\n\n";
         let start = self.config.start;
         let mut at = start;
-        for (time, intervention) in &self.deeds {
+        for (time, intervention) in &self.interventions {
             if at != *time {
                 at = *time;
                 let _ = writeln!(text, "at {}us", time.since(start).0);
@@ -122,7 +121,7 @@ impl FailingRun {
 
     /// The interventions in a record, which ends with the safety phase.
     fn record(&self) -> RunRecord {
-        let deeds = self.deeds.iter().map(|(time, one)| TimedAction {
+        let interventions = self.interventions.iter().map(|(time, one)| TimedAction {
             event: 0,
             time: *time,
             intervention: one.clone(),
@@ -130,7 +129,7 @@ impl FailingRun {
         RunRecord {
             config: self.config.clone(),
             seed: self.seed,
-            deeds: deeds.collect(),
+            interventions: interventions.collect(),
             event: 0,
             time: self.until,
             digest: None,

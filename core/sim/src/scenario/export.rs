@@ -61,7 +61,7 @@ impl Export {
         };
         let mut export = Self {
             sim,
-            interventions: record.deeds.into_iter().peekable(),
+            interventions: record.interventions.into_iter().peekable(),
             event: record.event,
             time: record.time,
             last: FlightId(0),

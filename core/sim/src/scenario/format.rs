@@ -30,7 +30,7 @@ pub fn describe(what: &EventDetail, messages: bool) -> Option<String> {
         EventDetail::Delivered {
             from,
             to,
-            cargo: carried,
+            body: carried,
             ..
         } => {
             if !messages || matches!(carried, PacketBody::Peer(message) if is_heartbeat(message)) {
@@ -41,7 +41,7 @@ pub fn describe(what: &EventDetail, messages: bool) -> Option<String> {
         EventDetail::Lost {
             from,
             to,
-            cargo: carried,
+            body: carried,
             why,
             ..
         } => {
@@ -147,11 +147,11 @@ fn client_text(event: &ClientEvent) -> Option<String> {
         ClientEvent::CalledAgain { request, .. } => format!("asks again {}", request_text(request)),
         ClientEvent::Returned { reply, .. } => format!("is told {}", reply_text(reply)),
         ClientEvent::Unknown { .. } => "will not know".into(),
-        ClientEvent::Recipe(RecipeEvent::Lock { path, told }) => format!("lock {path}: {told:?}"),
-        ClientEvent::Recipe(RecipeEvent::Election { path, told }) => {
-            format!("election {path}: {told:?}")
+        ClientEvent::Recipe(RecipeEvent::Lock { path, event }) => format!("lock {path}: {event:?}"),
+        ClientEvent::Recipe(RecipeEvent::Election { path, event }) => {
+            format!("election {path}: {event:?}")
         }
-        ClientEvent::Recipe(told) => told_text(told),
+        ClientEvent::Recipe(event) => event_text(event),
         ClientEvent::Stored {
             path,
             value,
@@ -170,24 +170,24 @@ fn client_text(event: &ClientEvent) -> Option<String> {
     })
 }
 
-fn told_text(told: &RecipeEvent) -> String {
-    match told {
+fn event_text(event: &RecipeEvent) -> String {
+    match event {
         RecipeEvent::Put {
             path,
-            told: ProducerEvent::Stored { name },
+            event: ProducerEvent::Stored { name },
         } => format!("puts {name} into {path}"),
         RecipeEvent::Take {
             path,
-            told: ConsumerEvent::Taken { value, token, .. },
+            event: ConsumerEvent::Taken { value, token, .. },
         } => {
             let value = String::from_utf8_lossy(value);
             format!("takes {value} from {path} with token {token}")
         }
-        RecipeEvent::Take { path, told } => format!("queue {path}: {told:?}"),
-        RecipeEvent::Member { path, told } => format!("group {path}: {told:?}"),
-        RecipeEvent::Roll {
+        RecipeEvent::Take { path, event } => format!("queue {path}: {event:?}"),
+        RecipeEvent::Member { path, event } => format!("group {path}: {event:?}"),
+        RecipeEvent::Group {
             path,
-            told: GroupEvent::Present(seats),
+            event: GroupEvent::Present(seats),
         } => format!("sees {} in {path}", seats.len()),
         other => format!("{other:?}"),
     }
@@ -294,8 +294,8 @@ fn is_heartbeat(message: &PeerMessage) -> bool {
 
 /// A message as a line. The first word is the kind of the message.
 #[must_use]
-pub fn packet_body(cargo: &PacketBody) -> String {
-    let message = match cargo {
+pub fn packet_body(body: &PacketBody) -> String {
+    let message = match body {
         PacketBody::Peer(message) => message,
         PacketBody::PeerLost => return "peer-lost".into(),
         PacketBody::Open { .. } => return "open".into(),

@@ -64,7 +64,7 @@ pub struct Step {
     /// The place of the step's scene in the lesson.
     pub scene: usize,
     /// The lines that show how the step is done.
-    pub deeds: Vec<Order>,
+    pub actions: Vec<Order>,
     /// The conditions that must hold at once for the step to be done. A step that is only read has none.
     pub checks: Vec<String>,
 }
@@ -134,10 +134,10 @@ impl Lesson {
                 ("step", _) => lesson.steps.push(Step {
                     name: rest.to_owned(),
                     scene: scenes.len().saturating_sub(1),
-                    deeds: Vec::new(),
+                    actions: Vec::new(),
                     checks: Vec::new(),
                 }),
-                ("do", Some(step)) => step.deeds.push(Order::parse(rest)?),
+                ("do", Some(step)) => step.actions.push(Order::parse(rest)?),
                 ("check", Some(step)) => step.checks.push(rest.to_owned()),
                 _ => return Err(wrong("it does not belong here")),
             }
@@ -164,8 +164,8 @@ impl Lesson {
     /// [`Property::named`](crate::sim::Property::named) reads them.
     pub fn breaks(&self) -> impl Iterator<Item = &str> {
         let checks = self.steps.iter().flat_map(|step| &step.checks);
-        let deeds = self.steps.iter().flat_map(|step| &step.deeds);
-        let awaited = deeds.filter_map(|order| match order {
+        let actions = self.steps.iter().flat_map(|step| &step.actions);
+        let awaited = actions.filter_map(|order| match order {
             Order::Until(condition) => Some(condition),
             _ => None,
         });
@@ -178,7 +178,7 @@ impl Step {
     /// Whether the step is only read, and has nothing to do.
     #[must_use]
     pub fn is_reading(&self) -> bool {
-        self.deeds.is_empty() && self.checks.is_empty()
+        self.actions.is_empty() && self.checks.is_empty()
     }
 }
 

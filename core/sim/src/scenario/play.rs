@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::parse::condition::{PATIENCE, holds};
+use super::parse::condition::{WAIT_LIMIT, holds};
 use super::parse::intervention::{parse_actions, parse_settings};
 use super::parse::span;
 use super::record::{hex, moment};
@@ -73,10 +73,10 @@ pub fn play_line(sim: &mut Sim, words: &[&str]) -> Result<(), ScriptError> {
             }
         }
         ["until", condition @ ..] => {
-            let deadline = sim.now() + PATIENCE;
+            let deadline = sim.now() + WAIT_LIMIT;
             while !holds(sim, condition)? {
                 if deadline < sim.now() || !sim.step_event() {
-                    let text = format!("did not happen within {} ms", PATIENCE.as_ms());
+                    let text = format!("did not happen within {} ms", WAIT_LIMIT.as_ms());
                     return Err(ScriptError::Until(text));
                 }
             }

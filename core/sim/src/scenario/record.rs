@@ -23,14 +23,13 @@ use crate::sim::{Sim, SimSettings, TimedAction};
 
 /// A run up to a moment.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct RunRecord {
     /// The configuration of the cluster.
     pub config: SimSettings,
     /// The seed of the run.
     pub seed: u64,
     /// The interventions, in order.
-    pub deeds: Vec<TimedAction>,
+    pub interventions: Vec<TimedAction>,
     /// The number of events up to the moment.
     pub event: u64,
     /// The moment, in virtual time.
@@ -47,7 +46,7 @@ impl RunRecord {
         Self {
             config: sim.settings().clone(),
             seed: sim.seed(),
-            deeds: sim.actions().cloned().collect(),
+            interventions: sim.actions().cloned().collect(),
             event: sim.events(),
             time: sim.now(),
             digest: Some(sim.digest()),
@@ -69,7 +68,7 @@ impl RunRecord {
             // An intervention counts as an event.
             here = (event + 1, time);
         };
-        for timed in &self.deeds {
+        for timed in &self.interventions {
             go(&mut text, timed.event, timed.time);
             text += &line(&sim, &timed.intervention);
             text += "\n";
@@ -97,7 +96,7 @@ impl RunRecord {
             time: config.start,
             config,
             seed,
-            deeds: Vec::new(),
+            interventions: Vec::new(),
             digest: None,
         };
         for (place, line) in lines {
@@ -125,7 +124,7 @@ impl RunRecord {
             ["digest", digest] => self.digest = Some(hex(digest)?),
             _ => {
                 for intervention in parse_actions(sim, &words)? {
-                    self.deeds.push(TimedAction {
+                    self.interventions.push(TimedAction {
                         event: self.event,
                         time: self.time,
                         intervention,

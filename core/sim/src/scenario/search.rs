@@ -197,7 +197,8 @@ impl Search {
     pub fn lengths(&self) -> Option<(usize, usize)> {
         let longest = self.longest.as_ref();
         let shortened = self.shrink.as_ref().map(Shrink::lengths);
-        shortened.or(longest.map(|(_, record)| (record.deeds.len(), record.deeds.len())))
+        shortened
+            .or(longest.map(|(_, record)| (record.interventions.len(), record.interventions.len())))
     }
 
     /// How long the cluster was without a leader, if the search is for that.

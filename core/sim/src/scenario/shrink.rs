@@ -91,7 +91,7 @@ impl Shrink {
     /// # Errors
     /// The part of the goal that cannot be read.
     pub fn of(record: &RunRecord, goal: &Goal) -> Result<Self, String> {
-        let interventions = record.deeds.iter();
+        let interventions = record.interventions.iter();
         let interventions = interventions.map(|one| (one.time, one.intervention.clone()));
         let interventions: Vec<(Time, SimAction)> = interventions.collect();
         Ok(Self {

@@ -184,7 +184,7 @@ fn of_client(intervention: &SimAction) -> Option<String> {
         SimAction::CutClient(client) => (client, "cut".into()),
         SimAction::HealClient(client) => (client, "heal".into()),
         SimAction::Client { client, request } => (client, request_text(request)?),
-        SimAction::Recipe { client, wish } => (client, command_text(wish)?),
+        SimAction::Recipe { client, command } => (client, command_text(command)?),
         SimAction::Loop {
             client,
             command,

@@ -116,7 +116,7 @@ impl Sim {
                 let voters = voters.iter().map(|id| (*id, MemberRole::Voter));
                 let learners = learners.iter().map(|id| (*id, MemberRole::Learner));
                 let all = voters.chain(learners);
-                let all = all.filter_map(|(id, standing)| self.as_member(id, standing));
+                let all = all.filter_map(|(id, role)| self.as_member(id, role));
                 let request = Reconfigure {
                     version: self
                         .node(node)
@@ -177,8 +177,11 @@ impl Sim {
                 Ok(())
             }),
             SimAction::ResumeClient(id) => self.with_client(id, Client::resume),
-            SimAction::Recipe { client, ref wish } => {
-                self.with_client(client, |client, context| client.command(context, wish));
+            SimAction::Recipe {
+                client,
+                ref command,
+            } => {
+                self.with_client(client, |client, context| client.command(context, command));
             }
             SimAction::Loop {
                 client,
@@ -242,7 +245,7 @@ impl Sim {
             return;
         };
         let ends = (flight.from, flight.to);
-        let conn = flight.cargo.conn();
+        let conn = flight.body.conn();
         self.lost(flight, LossReason::Dropped);
         let (
             Some(conn),
@@ -256,7 +259,7 @@ impl Sim {
 
     /// Breaks a client connection. Both ends notice at once.
     fn break_connection(&mut self, conn: ConnId, node: NodeId, client: ClientId) {
-        let on_it = |flight: &&Packet| flight.cargo.conn() == Some(conn);
+        let on_it = |flight: &&Packet| flight.body.conn() == Some(conn);
         let ids: alloc::vec::Vec<FlightId> =
             self.net.flights().filter(on_it).map(|f| f.id).collect();
         for id in ids {
@@ -286,7 +289,7 @@ impl Sim {
         }
     }
 
-    pub(crate) fn admin(&mut self, id: NodeId, wish: Admin) {
-        self.input(id, alloc::vec![NodeInput::Admin { tag: 0, wish }]);
+    pub(crate) fn admin(&mut self, id: NodeId, command: Admin) {
+        self.input(id, alloc::vec![NodeInput::admin(0, command)]);
     }
 }

@@ -12,7 +12,6 @@ use crate::request::{CloseReason, Reply, Request, WatchEvent};
 
 /// An event of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct SimEvent {
     /// The event's number in the run: the value of `Sim::events` after it.
     pub number: u64,
@@ -32,7 +31,6 @@ impl SimEvent {
 
 /// What happened at an event.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum EventDetail {
     /// A node's note about itself.
     Note {
@@ -52,7 +50,7 @@ pub enum EventDetail {
         /// When the message was sent.
         sent: Time,
         /// The content of the message.
-        cargo: PacketBody,
+        body: PacketBody,
     },
     /// A message was lost.
     Lost {
@@ -65,7 +63,7 @@ pub enum EventDetail {
         /// When the message was sent.
         sent: Time,
         /// The content of the message.
-        cargo: PacketBody,
+        body: PacketBody,
         /// How far the message had come, in thousandths of its way.
         at_per_mille: u32,
         /// Why the message was lost.

@@ -16,7 +16,6 @@ use crate::request::Request;
 
 /// A change to a running cluster. Variants that can be undone name their opposite.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum SimAction {
     /// Ends a member's process, with chance deciding which records survive that were not synced. `Restart`
     /// starts it again.
@@ -171,7 +170,7 @@ pub enum SimAction {
         /// The client.
         client: ClientId,
         /// The command.
-        wish: RecipeCommand,
+        command: RecipeCommand,
     },
     /// Makes one direction of a link hold back all messages, also those under way. `Unclog` ends this.
     Clog {
@@ -376,7 +375,7 @@ pub(crate) const fn looped_recipe(command: &RecipeCommand) -> Option<RecipeKind>
         RecipeCommand::Lock { .. } => RecipeKind::Lock,
         RecipeCommand::Stand { .. } => RecipeKind::Election,
         RecipeCommand::Join { .. } => RecipeKind::Member,
-        RecipeCommand::Call { .. } => RecipeKind::Roll,
+        RecipeCommand::Call { .. } => RecipeKind::Group,
         RecipeCommand::Read { .. } => RecipeKind::Reader,
         _ => return None,
     })
@@ -384,7 +383,6 @@ pub(crate) const fn looped_recipe(command: &RecipeCommand) -> Option<RecipeKind>
 
 /// An intervention with its moment in the run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TimedAction {
     /// The value of `Sim::events` before the intervention.
     pub event: u64,

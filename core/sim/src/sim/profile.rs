@@ -10,7 +10,6 @@ use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
 
 /// All that a run starts from, beside its seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct SimSettings {
     /// The number of members, 1 to 9. Members are numbered from 1.
     pub nodes: u8,

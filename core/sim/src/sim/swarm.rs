@@ -30,7 +30,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub use self::heal::{LIVENESS, recover};
-pub use self::lifecycle::{LifeOutcome, simulate_life};
+pub use self::lifecycle::{LifecycleOutcome, simulate_lifecycle};
 pub use self::plan::{Profile, plan_seed};
 pub use self::reached::Reached;
 
@@ -60,7 +60,6 @@ const SLICE: u64 = 512;
 
 /// How to run a seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct SeedOptions {
     /// The first members of the cluster. `None` draws 1 to 7, most often 3 or 5.
     pub nodes: Option<u8>,
@@ -110,7 +109,6 @@ pub struct Failure {
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct SeedOutcome {
     /// The seed.
     pub seed: u64,
@@ -134,7 +132,7 @@ pub struct SeedOutcome {
     /// The last events of a run that failed.
     pub last: Vec<SimEvent>,
     /// The faults of the safety phase, with their moments.
-    pub deeds: Vec<(Time, SimAction)>,
+    pub interventions: Vec<(Time, SimAction)>,
     /// When the safety phase ended.
     pub until: Time,
     /// Facts about clients that the oracle dropped. A contradiction to one of them went unnoticed.
@@ -245,7 +243,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
             let episode = Episode::LostFounder(Span::from_ms(6_000));
             simulate_episode(seed, episode, sim.flaw)
         } else {
-            simulate_life(seed, sim.flaw)
+            simulate_lifecycle(seed, sim.flaw)
         };
         plan += &format!(", then a new cluster{}", lifecycle.plan);
         sent.add(lifecycle.sent);
@@ -281,7 +279,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         reached: gathered.reached,
         hard_paths,
         sent,
-        deeds: faults,
+        interventions: faults,
         until,
         forgotten,
         trace: options.record.then(|| sim.call_trace()),

@@ -33,7 +33,6 @@ pub enum End {
 
 /// A message under way.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Packet {
     /// The message's number.
     pub id: FlightId,
@@ -46,7 +45,7 @@ pub struct Packet {
     /// When the message will arrive, or `Time::NEVER` while its link is clogged.
     pub arrives: Time,
     /// The content of the message.
-    pub cargo: PacketBody,
+    pub body: PacketBody,
 }
 
 impl Packet {
@@ -58,7 +57,7 @@ impl Packet {
         to: End,
         sent: Time,
         arrives: Time,
-        cargo: PacketBody,
+        body: PacketBody,
     ) -> Self {
         Self {
             id,
@@ -66,7 +65,7 @@ impl Packet {
             to,
             sent,
             arrives,
-            cargo,
+            body,
         }
     }
 }
@@ -74,7 +73,6 @@ impl Packet {
 /// The content of a message. Messages between members can be lost, repeated and reordered. Those of a client
 /// connection keep their order, and the loss of one breaks the connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum PacketBody {
     /// A message from member to member.
     Peer(Arc<PeerMessage>),

@@ -55,7 +55,6 @@ pub(crate) fn of_request(node: &NodeHandle, cause: RefusalCause) -> Option<Strin
                 "the server has too many writes waiting to be committed: try again later".into()
             }
             RefusalCause::Mirror => MIRROR.into(),
-            _ => return None,
         })
     })
 }

@@ -603,8 +603,8 @@ impl NodeHandle {
     ///
     /// # Errors
     /// The reason why the node refused or gave up.
-    pub async fn admin(&self, wish: Admin) -> Result<(), String> {
-        self.operate(|tag| NodeInput::Admin { tag, wish }).await
+    pub async fn admin(&self, request: Admin) -> Result<(), String> {
+        self.operate(|tag| NodeInput::admin(tag, request)).await
     }
 
     /// Asks the node, which must lead, to raise the cluster's feature level, and waits for the outcome.

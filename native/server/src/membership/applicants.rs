@@ -33,10 +33,7 @@ pub(super) fn own_admin_address(peers: &Peers) -> String {
 /// What an operator can do about an applicant.
 pub(crate) fn advice_on(peers: &Peers, applicant: &Applicant) -> String {
     let Member {
-        id,
-        address,
-        standing,
-        ..
+        id, address, role, ..
     } = &applicant.member;
     let command = match peers.members().member(*id) {
         Some(old) if runs(peers, old) => {
@@ -46,7 +43,7 @@ pub(crate) fn advice_on(peers: &Peers, applicant: &Applicant) -> String {
             );
         }
         Some(_) => format!("otterkeeper cluster replace {id}"),
-        None => add_command(*id, address, *standing == MemberRole::Learner),
+        None => add_command(*id, address, *role == MemberRole::Learner),
     };
     let at = if address.is_empty() { "" } else { " at " };
     let obstacle = applicant.obstacle.as_ref();

@@ -55,7 +55,7 @@ fn log_absences(peers: &Peers, absent: &mut BTreeMap<NodeId, Absence>, warnings:
         let Some(member) = members.member(link.to) else {
             continue;
         };
-        let name = match member.standing {
+        let name = match member.role {
             MemberRole::Learner => format!("learner {}", member.id),
             _ => format!("member {}", member.id),
         };

@@ -98,7 +98,7 @@ async fn moved(peers: &Peers, member: &Member) -> Option<Member> {
         replica: ReplicaId(0),
         address,
         clients,
-        standing: member.standing,
+        role: member.role,
     })
 }
 
@@ -171,7 +171,7 @@ mod tests {
                 replica: formed.members[1].replica.number(),
                 address: address.to_owned(),
                 clients: String::new(),
-                standing: MemberRole::Voter,
+                role: MemberRole::Voter,
             };
             let right = &members[&NodeId(2)];
             // The first address is closed, and the second one belongs to another member.

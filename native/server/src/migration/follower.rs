@@ -57,7 +57,7 @@ impl Follower {
             progress: Progress {
                 fence,
                 tested: None,
-                told: None,
+                logged_at: None,
                 obstacles: Vec::new(),
                 caveats: Vec::new(),
             },
@@ -226,7 +226,7 @@ impl Follower {
 struct Progress {
     fence: Fence,
     tested: Option<Instant>,
-    told: Option<Instant>,
+    logged_at: Option<Instant>,
     obstacles: Vec<String>,
     caveats: Vec<String>,
 }
@@ -273,7 +273,7 @@ impl Progress {
         })?;
         let obstacles =
             feed.ask(|peers| peers.lifecycle().take_over().unwrap_or_default().obstacles)?;
-        if obstacles != self.obstacles || is_due(self.told, PERIOD) {
+        if obstacles != self.obstacles || is_due(self.logged_at, PERIOD) {
             report(mirror, server, &obstacles)?;
             let memory = feed.ask(|peers| {
                 peers
@@ -283,7 +283,7 @@ impl Progress {
             if let Some(warning) = memory.as_ref().and_then(budget::mirror_excess) {
                 say(&format!("warning: {warning}"))?;
             }
-            (self.obstacles, self.told) = (obstacles, Some(Instant::now()));
+            (self.obstacles, self.logged_at) = (obstacles, Some(Instant::now()));
         }
         Ok(matches!(task, Task::Follow | Task::Confirm))
     }

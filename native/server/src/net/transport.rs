@@ -211,7 +211,7 @@ impl Endpoint {
 
     /// Reads renewed certificates for as long as it is polled. `asked` ends when an operator asks for that.
     pub(crate) async fn keep_fresh(&self, mut asked: impl AsyncFnMut()) {
-        let mut told = String::new();
+        let mut logged = String::new();
         loop {
             // A time that has passed is no error here.
             let _ = timeout(RELOAD_EVERY, asked()).await;
@@ -221,12 +221,12 @@ impl Endpoint {
                 Ok(true) => {
                     tracing::info!("the certificates have changed, and new connections use them")
                 }
-                Err(error) if told == error.to_string() => {}
+                Err(error) if logged == error.to_string() => {}
                 Err(error) => {
                     tracing::error!(
                         "the certificates have changed, but the new ones cannot be used: {error}"
                     );
-                    told = error.to_string();
+                    logged = error.to_string();
                 }
             }
         }

@@ -103,11 +103,11 @@ mod tests {
     /// and keeps its pace. Returns by how much it is ahead of the true date at the end, and how often it told of a
     /// change.
     fn run(clock: &mut Clock, from: u64, seconds: u64, ahead: i64) -> (i64, usize) {
-        let (mut last, mut told) = (clock.at(from * SECOND), 0);
+        let (mut last, mut warnings) = (clock.at(from * SECOND), 0);
         for second in from + 1..=from + seconds {
             let steady = second * SECOND;
             let date = (NOON + steady).saturating_add_signed(ahead);
-            told += usize::from(clock.compare(steady, date).is_some());
+            warnings += usize::from(clock.compare(steady, date).is_some());
             let passed = clock
                 .at(steady)
                 .0
@@ -117,7 +117,7 @@ mod tests {
             last = clock.at(steady);
         }
         let truth = NOON + (from + seconds) * SECOND;
-        (last.0.cast_signed() - truth.cast_signed(), told)
+        (last.0.cast_signed() - truth.cast_signed(), warnings)
     }
 
     #[test]
@@ -125,8 +125,8 @@ mod tests {
         for wrong in [-HOUR, HOUR] {
             let mut clock = Clock::starting(0, NOON.saturating_add_signed(wrong));
             assert_eq!(run(&mut clock, 0, 10, wrong), (wrong, 0));
-            let (ahead, told) = run(&mut clock, 10, 3_600, 0);
-            assert_eq!((ahead.abs(), told), (HOUR - HOUR / 10 + 100_000, 1));
+            let (ahead, warnings) = run(&mut clock, 10, 3_600, 0);
+            assert_eq!((ahead.abs(), warnings), (HOUR - HOUR / 10 + 100_000, 1));
             assert_eq!(run(&mut clock, 3_610, 10 * 3_600, 0), (0, 0));
         }
     }
@@ -134,8 +134,8 @@ mod tests {
     #[test]
     fn a_date_that_is_wrong_for_a_minute_changes_little() {
         let mut clock = Clock::starting(0, NOON);
-        let (ahead, told) = run(&mut clock, 0, 60, HOUR);
-        assert_eq!((ahead, told), (5_900_000, 1));
+        let (ahead, warnings) = run(&mut clock, 0, 60, HOUR);
+        assert_eq!((ahead, warnings), (5_900_000, 1));
         assert_eq!(run(&mut clock, 60, 70, 0), (0, 0));
     }
 

@@ -95,8 +95,9 @@ impl Peers {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
                 let greeted = Input::Greeted(hello.greeting.clone());
-                let told = timeout(HANDSHAKE_LIMIT, self.lifecycle().tell_and_wait(greeted)).await;
-                if told.is_err() || self.lifecycle().is_stopping() {
+                let handled =
+                    timeout(HANDSHAKE_LIMIT, self.lifecycle().tell_and_wait(greeted)).await;
+                if handled.is_err() || self.lifecycle().is_stopping() {
                     return;
                 }
                 let answer = self.hello(hello.from, "", hello.lane, proof).await;

@@ -18,7 +18,6 @@ use crate::security::Security;
 
 /// The checked settings of a server.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Setup {
     /// Settings of the node.
     pub node: NodeConfig,

@@ -93,10 +93,9 @@ pub(crate) fn patiently<F: Files, T>(
 /// Whether the files of a running server wait for room as long as it takes. Clones share the answer.
 #[derive(Clone, Default)]
 #[doc(hidden)]
-#[doc(alias = "WaitForSpace")]
-pub struct Patience(Arc<AtomicBool>);
+pub struct WaitForSpace(Arc<AtomicBool>);
 
-impl Patience {
+impl WaitForSpace {
     /// Sets whether they wait.
     pub(crate) fn set(&self, waits: bool) {
         self.0.store(waits, Ordering::Relaxed);
@@ -175,7 +174,7 @@ pub(super) fn read_around_errors(path: &Path) -> io::Result<Vec<u8>> {
 #[derive(Clone)]
 pub struct Dir {
     path: PathBuf,
-    wait_for_space: Patience,
+    wait_for_space: WaitForSpace,
 }
 
 impl Dir {
@@ -187,12 +186,12 @@ impl Dir {
         create_directory(path)?;
         Ok(Self {
             path: path.to_owned(),
-            wait_for_space: Patience::default(),
+            wait_for_space: WaitForSpace::default(),
         })
     }
 
     /// The same directory for a server that waits for room as this value says.
-    pub(crate) fn waiting_for_space(mut self, wait_for_space: &Patience) -> Self {
+    pub(crate) fn waiting_for_space(mut self, wait_for_space: &WaitForSpace) -> Self {
         self.wait_for_space = wait_for_space.clone();
         self
     }

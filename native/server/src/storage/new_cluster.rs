@@ -13,7 +13,7 @@ use otterkeeper_node::raft::message::{SnapshotMeta, Vote};
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::wire::snapshot;
 
-use super::files::{Dir, Patience};
+use super::files::{Dir, WaitForSpace};
 use super::identity::{self, DataDir, Identity};
 use super::snapshots::Snapshots;
 use super::store::{self, Store};
@@ -63,7 +63,7 @@ pub fn write(path: &Path, id: NodeId, intent: Intent, data: Inheritance) -> anyh
 /// Turns a stopped member's directory into that of a new cluster. Returns its ID and its state.
 pub fn recover(path: &Path, own: Member) -> anyhow::Result<(Uid, Machine)> {
     run(path, own.id, Intent::Recover, |identity, level| {
-        let mut store = Store::open(path, identity, &Patience::default())?;
+        let mut store = Store::open(path, identity, &WaitForSpace::default())?;
         let term = store.boot.vote.term.next();
         let data = store::load(path, store.boot, Inheritance::load)?;
         let (meta, state) =
@@ -112,7 +112,7 @@ pub(crate) fn fill(
         replica: identity.replica.number(),
         address,
         clients,
-        standing: MemberRole::Voter,
+        role: MemberRole::Voter,
     };
     let (meta, state) = data.found(own, identity::random()?, Clock::start().now());
     let files = Dir::new(&path.join("snapshots"))?;

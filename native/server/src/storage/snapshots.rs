@@ -14,7 +14,7 @@ use otterkeeper_node::base::id::LogId;
 use otterkeeper_node::node::{SavePart, SnapshotImage};
 use otterkeeper_node::raft::message::SnapshotMeta;
 
-use self::file::{Encoder, Flaw, Reader};
+use self::file::{Encoder, Reader, SnapshotDamage};
 use super::files::{File, Files, is_bad_block, patiently};
 use super::identity::start_anew;
 
@@ -154,7 +154,7 @@ pub(crate) fn open(folder: &Path, meta: &SnapshotMeta) -> io::Result<FileReader>
 pub(super) fn reader<R: BufRead>(from: R, meta: &SnapshotMeta) -> io::Result<Reader<R>> {
     let reader = Reader::open(from)?;
     if reader.meta != *meta {
-        return Err(io::Error::other(Flaw::Foreign));
+        return Err(io::Error::other(SnapshotDamage::Foreign));
     }
     Ok(reader)
 }
@@ -162,12 +162,12 @@ pub(super) fn reader<R: BufRead>(from: R, meta: &SnapshotMeta) -> io::Result<Rea
 /// Tells the operator why the snapshot that the log names cannot be read.
 pub(super) fn explain(meta: &SnapshotMeta, error: &io::Error) -> String {
     let name = name_of(meta.last);
-    match Flaw::of(error) {
+    match SnapshotDamage::of(error) {
         None if is_bad_block(error) => {
             format!("the snapshot {name} is damaged ({error}): {}", start_anew())
         }
         None => format!("the snapshot {name}, which the log needs, cannot be read: {error}"),
-        Some(Flaw::Version(_)) => format!("the snapshot {name} cannot be read: {error}"),
+        Some(SnapshotDamage::Version(_)) => format!("the snapshot {name} cannot be read: {error}"),
         Some(_) => format!("the snapshot {name} is damaged: {}", start_anew()),
     }
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use otterkeeper_node::node::{Boot, BootError, SnapshotImage};
 
 use super::files::untouched::Untouched;
-use super::files::{Dir, Files, Patience, create_folders};
+use super::files::{Dir, Files, WaitForSpace, create_folders};
 use super::identity::Identity;
 use super::snapshots::{self, Snapshots};
 use super::wal::{IfAbsent, SEGMENT_BYTES, Wal};
@@ -54,7 +54,7 @@ impl Store {
     pub fn open(
         data: &Path,
         identity: &Identity,
-        wait_for_space: &Patience,
+        wait_for_space: &WaitForSpace,
     ) -> anyhow::Result<Self> {
         create_folders(data, &["log", "snapshots"])?;
         let open =

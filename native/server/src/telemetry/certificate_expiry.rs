@@ -114,7 +114,7 @@ pub(crate) fn remind() {
 }
 
 fn is_due(logged: Option<&(Instant, Vec<String>)>, warnings: &[String], now: Instant) -> bool {
-    logged.is_none_or(|(at, told)| told != warnings || *at + DAY <= now)
+    logged.is_none_or(|(at, previous)| previous != warnings || *at + DAY <= now)
 }
 
 /// A sentence for each certificate in use that is not valid, or expires soon.
@@ -187,11 +187,11 @@ mod tests {
 
     #[test]
     fn the_log_is_reminded_daily_and_of_news() {
-        let (start, told) = (Instant::now(), vec!["expires".to_owned()]);
-        let logged = (start, told.clone());
-        assert!(is_due(None, &told, start));
-        assert!(!is_due(Some(&logged), &told, start + DAY / 2));
-        assert!(is_due(Some(&logged), &told, start + DAY));
+        let (start, previous) = (Instant::now(), vec!["expires".to_owned()]);
+        let logged = (start, previous.clone());
+        assert!(is_due(None, &previous, start));
+        assert!(!is_due(Some(&logged), &previous, start + DAY / 2));
+        assert!(is_due(Some(&logged), &previous, start + DAY));
         assert!(is_due(Some(&logged), &["expired".to_owned()], start));
     }
 

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::flight::wire::{LONGEST_RECORD, put_record};
-use otterkeeper_node::flight::{Header, Piece, Progress, Recorder, Standing, What};
+use otterkeeper_node::flight::{Header, MemberStatus, Piece, Progress, Recorder, What};
 use otterkeeper_node::node::{NodeInput, Note, View};
 use otterkeeper_node::wire::message::PeerMessage;
 
@@ -35,7 +35,7 @@ struct Recording {
     rare: Blocks,
     common: Blocks,
     /// What was recorded last.
-    standing: Option<Standing>,
+    status: Option<MemberStatus>,
     progress: Progress,
     /// The folder of the snapshots, which a recording with data needs.
     snapshots: PathBuf,
@@ -61,7 +61,7 @@ impl FlightRecorder {
             now: Time(0),
             rare: Blocks::new(blocks / RARE),
             common: Blocks::new(blocks - blocks / RARE),
-            standing: None,
+            status: None,
             progress: Progress::default(),
             snapshots,
         };
@@ -119,10 +119,10 @@ impl FlightRecorder {
             recording.progress = progress;
             recording.put(&What::Progress(progress));
         }
-        let standing = Standing::of(node);
-        if recording.standing != Some(standing) {
-            recording.standing = Some(standing);
-            recording.put(&What::Standing(standing));
+        let status = MemberStatus::of(node);
+        if recording.status != Some(status) {
+            recording.status = Some(status);
+            recording.put(&What::Status(status));
             // The indexes of that moment are kept as long as the standing.
             let now = recording.now;
             recording.rare.put(now, &What::Progress(progress));
@@ -159,8 +159,8 @@ impl Recording {
             self.common.put(now, what);
         } else if self.rare.put(now, what) {
             // The first records of a block say in which standing it begins.
-            if let Some(standing) = self.standing {
-                self.rare.put(now, &What::Standing(standing));
+            if let Some(status) = self.status {
+                self.rare.put(now, &What::Status(status));
                 self.rare.put(now, &What::Progress(self.progress));
             }
         }

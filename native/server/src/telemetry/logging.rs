@@ -142,7 +142,7 @@ impl Write for LineWriter {
 
 /// Writes lines for as long as the process lives. After a gap it says how many are missing.
 fn write_lines(mut out: impl Write, queue: &Receiver<Vec<u8>>, counts: &Counts) {
-    let mut told = 0;
+    let mut reported = 0;
     for line in queue {
         let written = out.write_all(&line).is_ok();
         counts.waiting.fetch_sub(1, Ordering::AcqRel);
@@ -151,12 +151,12 @@ fn write_lines(mut out: impl Write, queue: &Receiver<Vec<u8>>, counts: &Counts) 
             continue;
         }
         let lost = counts.lost.load(Ordering::Relaxed);
-        if told < lost {
+        if reported < lost {
             tracing::warn!(
-                lines = lost - told,
+                lines = lost - reported,
                 "log lines were dropped because they could not be written in time"
             );
-            told = lost;
+            reported = lost;
         }
     }
 }

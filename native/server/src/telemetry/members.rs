@@ -24,7 +24,7 @@ impl ChangeLog {
 fn differences(before: &Configuration, after: &Configuration) -> Vec<String> {
     let of = |member: &Member| {
         let id = member.id;
-        let role = match member.standing {
+        let role = match member.role {
             MemberRole::Learner => "learner",
             _ => "voter",
         };
@@ -42,9 +42,7 @@ fn differences(before: &Configuration, after: &Configuration) -> Vec<String> {
             None => Some(joins),
             Some(had) if had.replica != member.replica => Some(joins),
             Some(had) if had.address.is_empty() && !member.address.is_empty() => Some(joins),
-            Some(had) if had.standing != member.standing => {
-                Some(format!("member {id} is now a {role}"))
-            }
+            Some(had) if had.role != member.role => Some(format!("member {id} is now a {role}")),
             Some(had) if had.address != member.address => Some(format!(
                 "member {id} has moved from {} to {}",
                 had.address, member.address
@@ -68,12 +66,12 @@ mod tests {
     use super::*;
 
     fn configuration(members: &[(u64, u128, &str, MemberRole)]) -> Configuration {
-        let member = |(id, replica, address, standing): &(u64, u128, &str, MemberRole)| Member {
+        let member = |(id, replica, address, role): &(u64, u128, &str, MemberRole)| Member {
             id: NodeId(*id),
             replica: ReplicaId(*replica),
             address: (*address).to_owned(),
             clients: String::new(),
-            standing: *standing,
+            role: *role,
         };
         Configuration::new(members.iter().map(member).collect())
     }

@@ -101,7 +101,7 @@ fn alone(survivor: &Survivor) -> Member {
         replica: survivor.identity.replica.number(),
         address: old.map(|old| old.address.clone()).unwrap_or_default(),
         clients: old.map(|old| old.clients.clone()).unwrap_or_default(),
-        standing: MemberRole::Voter,
+        role: MemberRole::Voter,
     }
 }
 

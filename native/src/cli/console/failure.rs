@@ -2,7 +2,7 @@
 
 use std::io;
 
-use otterkeeper_client::{ClientError, ConnectError};
+use otterkeeper_client::ClientError;
 use otterkeeper_node::request::Error;
 
 /// Exit code if an operation failed or the connection was lost.
@@ -19,7 +19,7 @@ pub(crate) enum Failure {
     /// The cluster replied with an error, which has been printed as JSON.
     Answered { error: Error },
     /// No server opened a session.
-    Connect(ConnectError),
+    Connect(ClientError),
     /// The connection was lost.
     Client(ClientError),
     /// The arguments are invalid, and nothing was done.

@@ -152,7 +152,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             () = stopped() => {}
             ended = session.expired() => {
                 ended?;
-                return Err(ClientError::Expired.into());
+                return Err(ClientError::SessionExpired.into());
             }
         }
     }

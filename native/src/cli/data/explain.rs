@@ -49,7 +49,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
                 )),
             }
         }
-        Explained::Session { fate, since } => session.print(session_status(&name, fate, since)),
+        Explained::Session { status, since } => session.print(session_status(&name, status, since)),
     }
 }
 

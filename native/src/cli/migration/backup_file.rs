@@ -12,7 +12,7 @@ use otterkeeper_node::raft::message::SnapshotMeta;
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::wire::snapshot::{self, Counts};
 use otterkeeper_node::wire::{Rebuild, WireError};
-use otterkeeper_server::storage::snapshots::file::{Flaw, Reader};
+use otterkeeper_server::storage::snapshots::file::{Reader, SnapshotDamage};
 use tokio::sync::mpsc::{Receiver, channel};
 use tokio::task::spawn_blocking;
 
@@ -71,7 +71,7 @@ pub(super) async fn receive<T: Contents>(
 }
 
 fn parse<T: Contents>(name: &str, input: impl Read + Send) -> anyhow::Result<(SnapshotMeta, T)> {
-    let explain = |error: io::Error| match Flaw::of(&error) {
+    let explain = |error: io::Error| match SnapshotDamage::of(&error) {
         Some(flaw) => anyhow!("{name} is not an intact backup: {flaw}"),
         None => anyhow!("cannot read {name}: {error}"),
     };

@@ -1,6 +1,6 @@
 //! The client's error texts with advice for the command line: the flags and commands that help.
 
-use otterkeeper_client::{Client, ConnectError};
+use otterkeeper_client::{Client, ClientError};
 use otterkeeper_node::request::Error;
 
 /// The text of a server's error about the znode at `path`, with advice.
@@ -41,12 +41,12 @@ pub(crate) fn explain_for(client: &Client, error: Error, path: &str) -> String {
 }
 
 /// The text of a failure to connect, with advice.
-pub(crate) fn explain_connect(error: &ConnectError) -> String {
+pub(crate) fn explain_connect(error: &ClientError) -> String {
     match error {
-        ConnectError::Unreachable(_) => format!(
+        ClientError::Unreachable(_) => format!(
             "{error}; start one with `otterkeeper dev`, or specify one with --server HOST:PORT"
         ),
-        ConnectError::Leaderless(_) => format!("{error}; see `otterkeeper cluster status`"),
+        ClientError::Leaderless(_) => format!("{error}; see `otterkeeper cluster status`"),
         _ => error.to_string(),
     }
 }

@@ -261,7 +261,7 @@ impl<'a> Session<'a> {
         loop {
             match self.next().await? {
                 SessionEvent::Watch(event) => return self.print_event(&event),
-                SessionEvent::Expired { .. } => return Err(ClientError::Expired.into()),
+                SessionEvent::Expired { .. } => return Err(ClientError::SessionExpired.into()),
                 event => self.report_connection(&event),
             }
         }

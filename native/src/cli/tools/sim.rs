@@ -212,7 +212,7 @@ fn shrink(seed: u64, options: &SeedOptions, path: &PathBuf) -> anyhow::Result<()
     bar.finish_and_clear();
     std::fs::write(path, small.script())
         .with_context(|| format!("cannot write the script to {}", path.display()))?;
-    let (faults, path) = (small.deeds.len(), path.display());
+    let (faults, path) = (small.interventions.len(), path.display());
     errln!(
         "wrote seed {seed} with {faults} faults to {path}; move the file to tests/scripts to keep it as a test"
     );

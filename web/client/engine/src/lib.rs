@@ -360,7 +360,7 @@ impl Engine {
             );
         }
         let (znode, refusal) = (runner.recipe().held_znode(), runner.recipe().refusal());
-        if runner.recipe().standing() == RecipeStatus::Idle {
+        if runner.recipe().status() == RecipeStatus::Idle {
             out.events.push(Update::Ended);
         }
         if let Some(parent) = out.hidden_acl {

@@ -149,16 +149,16 @@ impl AnyRecipe {
             Self::Lock(it) => translated(out, |out| it.release(out)),
             Self::Member(it) => translated(out, |out| it.leave(out)),
             Self::Queue(it) => it.retire(),
-            _ => out.told.push(Update::Ended),
+            _ => out.events.push(Update::Ended),
         }
     }
 }
 
 impl Recipe for AnyRecipe {
-    type Told = Update;
+    type Event = Update;
 
-    fn standing(&self) -> RecipeStatus {
-        each!(self, it => it.standing())
+    fn status(&self) -> RecipeStatus {
+        each!(self, it => it.status())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<Update>) {
@@ -182,8 +182,8 @@ fn translated<T: Translate>(out: &mut Out<Update>, act: impl FnOnce(&mut Out<T>)
     let mut inner = Out::default();
     act(&mut inner);
     out.requests.append(&mut inner.requests);
-    out.told
-        .extend(inner.told.into_iter().filter_map(T::translate));
+    out.events
+        .extend(inner.events.into_iter().filter_map(T::translate));
 }
 
 /// Suspensions are left out, because JavaScript learns of them from the session.

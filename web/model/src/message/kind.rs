@@ -31,8 +31,8 @@ pub(crate) const KINDS: [&str; 24] = [
     "kind-end",
 ];
 
-pub(crate) fn kind_key(cargo: &PacketBody) -> &'static str {
-    match cargo {
+pub(crate) fn kind_key(body: &PacketBody) -> &'static str {
+    match body {
         PacketBody::Peer(message) => match &**message {
             PeerMessage::Raft(message) => match message {
                 Raft::PreVote { .. } => "kind-pre-vote",
@@ -62,6 +62,5 @@ pub(crate) fn kind_key(cargo: &PacketBody) -> &'static str {
         PacketBody::Reply { .. } => "kind-reply",
         PacketBody::Watch { .. } => "kind-watch",
         PacketBody::End { .. } => "kind-end",
-        _ => "kind-request",
     }
 }

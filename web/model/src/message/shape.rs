@@ -23,9 +23,9 @@ pub const BELL: &str =
 pub(crate) const BROKEN: &str = "M-5-5 5 5M5-5-5 5";
 
 /// The shape of a message by what it carries.
-pub fn of(cargo: &PacketBody) -> Shape {
+pub fn of(body: &PacketBody) -> Shape {
     let shape = |class, path| Shape { class, path };
-    match cargo {
+    match body {
         PacketBody::Peer(message) => match &**message {
             PeerMessage::Raft(message) => of_raft(message),
             PeerMessage::Forward { .. } => shape("client", SQUARE),
@@ -38,7 +38,6 @@ pub fn of(cargo: &PacketBody) -> Shape {
             Err(_) => shape("client reply no", DIAMOND),
         },
         PacketBody::Watch { .. } => shape("bell", BELL),
-        _ => shape("client small", DOT),
     }
 }
 

@@ -41,7 +41,7 @@ impl SharedRun {
         let lesson = (!plain).then(|| clusters::name_of(config, seed));
         Self::new(
             (config.nodes, seed, lesson),
-            (config.start, &record.deeds),
+            (config.start, &record.interventions),
             (record.time, record.event),
             record.digest,
             ViewState::default(),

@@ -171,7 +171,7 @@ impl Model {
     /// Whether a script is aimed at the holder of something, and a client can become that.
     fn has_candidate(&self, script: &str) -> bool {
         let running = self.sim().clients().filter(|it| it.attached && !it.paused);
-        let mut recipes = running.flat_map(|it| self.sim().standings(it.id));
+        let mut recipes = running.flat_map(|it| self.sim().statuses(it.id));
         recipes.any(|(kind, path, _)| {
             kind != RecipeKind::Producer && script.starts_with(&format!("awake {path} "))
         })
@@ -262,7 +262,7 @@ const fn carries_value(intervention: &SimAction) -> bool {
                 ..
             }
             | SimAction::Recipe {
-                wish: RecipeCommand::Put { .. } | RecipeCommand::Change { .. },
+                command: RecipeCommand::Put { .. } | RecipeCommand::Change { .. },
                 ..
             }
     )

@@ -70,22 +70,22 @@ impl Dev {
         let groups: Vec<Vec<NodeId>> = report.groups.iter().map(ids).collect();
         let mut has_changed = self.groups != groups;
         for (old, new) in self.nodes.iter().zip(&nodes) {
-            let deed = match (new.pid, new.is_paused) {
+            let action = match (new.pid, new.is_paused) {
                 _ if (old.pid, old.is_paused) == (new.pid, new.is_paused) => continue,
                 (None, _) => ObservedAction::Killed(new.id),
                 (_, true) => ObservedAction::Froze(new.id),
                 (_, false) => ObservedAction::Healed,
             };
-            self.chronicle.done(deed, now_ms);
+            self.chronicle.done(action, now_ms);
             has_changed = true;
         }
         if !self.groups.is_empty() && self.groups != groups {
-            let deed = if 1 < groups.len() {
+            let action = if 1 < groups.len() {
                 ObservedAction::Cut
             } else {
                 ObservedAction::Healed
             };
-            self.chronicle.done(deed, now_ms);
+            self.chronicle.done(action, now_ms);
         }
         if has_changed {
             let last = |place: usize| self.demo.as_ref()?.clients.get(place)?.1.clone();

@@ -16,7 +16,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::{Lesson, Progress, Step};
 
-use self::task::Deeds;
+use self::task::Actions;
 pub use self::transcript::transcript;
 use super::{Attempt, Learn, Model, Run};
 use crate::clusters::{key_of, lessons, scene_name, screens_of};
@@ -46,7 +46,7 @@ pub struct LessonProgress {
     branch: usize,
     observed: u64,
     checks: Progress,
-    deeds: Deeds,
+    actions: Actions,
     /// The first node that the screen names. The stage highlights it.
     pub moment: Option<NodeId>,
     /// The arguments of the screen's texts, and the key of the text that they were found for.
@@ -70,12 +70,12 @@ pub enum Phase {
 impl LessonProgress {
     /// Whether a task is being carried out.
     fn is_showing(&self) -> bool {
-        self.deeds.are_under_way()
+        self.actions.are_under_way()
     }
 
     /// Whether all deeds are done and the step is not. That happens after a visitor has let time pass between steps.
     fn awaits_checks(&self) -> bool {
-        !self.is_step_done() && self.deeds.done.len() == self.current().deeds.len()
+        !self.is_step_done() && self.actions.done.len() == self.current().actions.len()
     }
 
     /// The prefix of the keys of the lesson's texts.
@@ -134,8 +134,8 @@ impl LessonProgress {
     }
 
     pub fn phase(&self) -> Phase {
-        let is_over = self.screen().deeds.end <= self.deeds.done.len();
-        let has_failed = self.checks.is_lost() || self.deeds.gave_up;
+        let is_over = self.screen().actions.end <= self.actions.done.len();
+        let has_failed = self.checks.is_lost() || self.actions.gave_up;
         if !self.screen().has_task() {
             Phase::Done
         } else if !self.is_step_done() && has_failed {
@@ -150,9 +150,9 @@ impl LessonProgress {
     }
 
     /// Turns to the screen whose task has this deed.
-    fn turn_to_deed(&mut self, deed: usize) {
+    fn turn_to_action(&mut self, action: usize) {
         let mut screens = self.screens[self.step].iter();
-        let found = screens.position(|screen| screen.deeds.contains(&deed));
+        let found = screens.position(|screen| screen.actions.contains(&action));
         self.screen = found.unwrap_or(self.screen);
     }
 
@@ -201,7 +201,10 @@ impl Course {
 
     /// The time that the task or the move under way waits for.
     pub(super) fn deadline(&self) -> Option<Span> {
-        let of_task = self.lesson.as_ref().and_then(|it| it.deeds.awaited_time());
+        let of_task = self
+            .lesson
+            .as_ref()
+            .and_then(|it| it.actions.awaited_time());
         of_task.or_else(|| self.attempt.as_ref()?.deadline())
     }
 }
@@ -252,7 +255,7 @@ impl Model {
         self.do_at_once(&lesson.scenes[scene].begin, 0);
         let before = lesson.steps[..step].iter();
         let before = before.filter(|step| step.scene == scene);
-        before.for_each(|step| self.do_at_once(&step.deeds, self.events()));
+        before.for_each(|step| self.do_at_once(&step.actions, self.events()));
         self.run.take_lost();
         let mut done = vec![false; lesson.steps.len()];
         done[..step].fill(true);
@@ -269,7 +272,7 @@ impl Model {
             branch: 0,
             observed: 0,
             checks: Progress::default(),
-            deeds: Deeds::default(),
+            actions: Actions::default(),
             moment: None,
             names: Vec::new(),
             named_for: String::new(),
@@ -290,8 +293,8 @@ impl Model {
             .iter()
             .position(|it| it.name == name);
         progress.screen = found.unwrap_or(progress.screen);
-        let deeds = progress.screen().deeds.clone();
-        self.skip_deeds(if is_done { deeds.end } else { deeds.start });
+        let actions = progress.screen().actions.clone();
+        self.skip_actions(if is_done { actions.end } else { actions.start });
         self.after_change();
     }
 
@@ -358,8 +361,8 @@ impl Model {
         self.teach(&lesson.name, step);
         if let Some(progress) = &mut self.course.lesson {
             (progress.done, progress.screen) = (done, screen);
-            let before = progress.screen().deeds.start;
-            self.skip_deeds(before);
+            let before = progress.screen().actions.start;
+            self.skip_actions(before);
         }
     }
 
@@ -370,7 +373,7 @@ impl Model {
             (progress.screen, progress.guess) = (0, None);
             (progress.since, progress.counted) = (since, since);
             progress.restart_checks(self.run.branch);
-            (progress.done_with, progress.deeds) = (None, Deeds::after(&self.run));
+            (progress.done_with, progress.actions) = (None, Actions::after(&self.run));
         }
         self.check_lesson();
     }
@@ -391,10 +394,10 @@ impl Model {
         if events < progress.observed || progress.branch != self.run.branch {
             // Time was turned back, or the branch is another one.
             progress.restart_checks(self.run.branch);
-            progress.deeds.rewind(events);
-            let next = progress.deeds.done.len();
-            if next < progress.screen().deeds.start && !progress.is_step_done() {
-                progress.turn_to_deed(next);
+            progress.actions.rewind(events);
+            let next = progress.actions.done.len();
+            if next < progress.screen().actions.start && !progress.is_step_done() {
+                progress.turn_to_action(next);
             }
         }
         progress.observe(&self.run);

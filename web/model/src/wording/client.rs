@@ -63,7 +63,7 @@ pub fn describe_client_event(words: &Words, client: ClientId, event: &ClientEven
 /// The path of a recipe event, the key of its sentence, and the number that the sentence names.
 fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
     match event {
-        RecipeEvent::Lock { path, told } => match told {
+        RecipeEvent::Lock { path, event } => match event {
             lock::LockEvent::Acquired { token } => (path, "lock-acquired", token.0.cast_signed()),
             lock::LockEvent::Suspended => (path, "lock-doubtful", 0),
             lock::LockEvent::Resumed => (path, "lock-confirmed", 0),
@@ -71,7 +71,7 @@ fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
             lock::LockEvent::Released => (path, "lock-released", 0),
             lock::LockEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Election { path, told } => match told {
+        RecipeEvent::Election { path, event } => match event {
             election::ElectionEvent::Elected { token } => {
                 (path, "election-won", token.0.cast_signed())
             }
@@ -81,11 +81,11 @@ fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
             election::ElectionEvent::Withdrawn => (path, "election-withdrawn", 0),
             election::ElectionEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Put { path, told } => match told {
+        RecipeEvent::Put { path, event } => match event {
             ProducerEvent::Stored { .. } => (path, "queue-stored", 0),
             ProducerEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Take { path, told } => match told {
+        RecipeEvent::Take { path, event } => match event {
             ConsumerEvent::Taken { token, .. } => (path, "queue-taken", token.0.cast_signed()),
             ConsumerEvent::Suspended => (path, "queue-doubtful", 0),
             ConsumerEvent::Resumed => (path, "queue-confirmed", 0),
@@ -94,7 +94,7 @@ fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
             ConsumerEvent::GivenBack => (path, "queue-given-back", 0),
             ConsumerEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Member { path, told } => match told {
+        RecipeEvent::Member { path, event } => match event {
             MemberEvent::Joined { token } => (path, "member-joined", token.0.cast_signed()),
             MemberEvent::Suspended => (path, "member-doubtful", 0),
             MemberEvent::Resumed => (path, "member-confirmed", 0),
@@ -102,17 +102,17 @@ fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
             MemberEvent::Left => (path, "member-left", 0),
             MemberEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Roll { path, told } => match told {
+        RecipeEvent::Group { path, event } => match event {
             GroupEvent::Present(seats) => (path, "roll-present", seats.len() as i64),
             GroupEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Barrier { path, told } => match told {
+        RecipeEvent::Barrier { path, event } => match event {
             barrier::DoubleBarrierEvent::Entered => (path, "barrier-entered", 0),
             barrier::DoubleBarrierEvent::Lost => (path, "barrier-lost", 0),
             barrier::DoubleBarrierEvent::Left => (path, "barrier-left", 0),
             barrier::DoubleBarrierEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Counter { path, told } => match told {
+        RecipeEvent::Counter { path, event } => match event {
             counter::CounterEvent::Added { value } => (path, "counter-added", *value),
             counter::CounterEvent::Unknown => (path, "counter-unknown", 0),
             counter::CounterEvent::Overflow | counter::CounterEvent::NoNumber => {
@@ -120,17 +120,17 @@ fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
             }
             counter::CounterEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Read { path, told } => match told {
+        RecipeEvent::Read { path, event } => match event {
             SettingsEvent::Now(settings) => (path, "settings-now", settings.version.into()),
             SettingsEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Changed { path, told } => match told {
+        RecipeEvent::Changed { path, event } => match event {
             Written::Done { version } => (path, "settings-changed", i64::from(*version)),
             Written::Outdated { version } => (path, "settings-outdated", i64::from(*version)),
             Written::Unknown => (path, "settings-unknown", 0),
             Written::Failed(_) => (path, "recipe-failed", 0),
         },
-        RecipeEvent::Directory { path, told } => match told {
+        RecipeEvent::Directory { path, event } => match event {
             DirectoryEvent::All(seats) => (path, "roll-present", seats.len() as i64),
             DirectoryEvent::Came(seat) => (path, "service-came", seat.token.0.cast_signed()),
             DirectoryEvent::Changed(seat) => (path, "service-changed", seat.token.0.cast_signed()),

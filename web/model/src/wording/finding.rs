@@ -117,7 +117,7 @@ pub fn finding(words: &Words, finding: &Finding) -> String {
             let why = halt(words, why);
             words.with("halted", &args![node, why])
         }
-        F::Told(ref text) => text.clone(),
+        F::Event(ref text) => text.clone(),
     }
 }
 

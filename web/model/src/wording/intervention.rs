@@ -99,8 +99,8 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
         SimAction::RaiseLevel(level) => number("did-raise-level", u64::from(*level)),
         SimAction::PauseClient(id) => client("did-pause-client", id),
         SimAction::ResumeClient(id) => client("did-resume-client", id),
-        SimAction::Recipe { client, wish } => {
-            words.with(recipe_key(wish), &args![client, path = wish.path()])
+        SimAction::Recipe { client, command } => {
+            words.with(recipe_key(command), &args![client, path = command.path()])
         }
         SimAction::Loop {
             client, command, ..

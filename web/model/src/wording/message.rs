@@ -17,12 +17,12 @@ pub fn end(words: &Words, end: End) -> String {
 /// The kind of a message and its ends.
 pub fn flight(words: &Words, flight: &Packet) -> String {
     let [from, to] = [flight.from, flight.to].map(|it| end(words, it));
-    let what = kind(words, &flight.cargo);
+    let what = kind(words, &flight.body);
     words.with("stage-message", &args![what, from, to])
 }
 
-pub fn kind(words: &Words, cargo: &PacketBody) -> String {
-    words.get(kind_key(cargo))
+pub fn kind(words: &Words, body: &PacketBody) -> String {
+    words.get(kind_key(body))
 }
 
 /// What a message between nodes says.

@@ -86,7 +86,7 @@ fn assert_run(model: &Model, script: &str, same_core: bool, link: &str) {
     assert_eq!(found.config, expected.config, "{link}");
     assert_eq!(found.seed, expected.seed, "{link}");
     let made = |record: &RunRecord| {
-        let made = record.deeds.iter();
+        let made = record.interventions.iter();
         let made = made.map(|one| (one.event, one.intervention.clone()));
         made.collect::<Vec<_>>()
     };

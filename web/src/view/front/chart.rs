@@ -50,10 +50,10 @@ fn count(words: &Words, demo: &Demo) -> String {
 
 /// Marks the last fault, while it lies within the chart. Its pause is known once the writes have been read back.
 fn fault(words: &Words, demo: &Demo, chronicle: &Chronicle, now: u64) -> Option<Html> {
-    let (deed, at) = chronicle.fault?;
+    let (action, at) = chronicle.fault?;
     let span = demo.rate.len() as u64 * BAR_MS;
     let percent = (span.checked_sub(now.saturating_sub(at))? * 100).checked_div(span)?;
-    let what = match deed {
+    let what = match action {
         ObservedAction::Killed(id) => words.with("demo-killed", &args![node = id]),
         ObservedAction::Froze(id) => words.with("demo-froze", &args![node = id]),
         ObservedAction::Cut | ObservedAction::Healed => words.get("demo-cut"),

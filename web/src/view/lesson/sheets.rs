@@ -159,7 +159,7 @@ fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
     let paper = PAPERS.iter().find(|(name, _)| *name == lesson.name);
     let steps = lesson.steps.iter().enumerate().zip(&texts);
     let solutions = steps.filter_map(|((place, step), (_, tasks))| {
-        let lines = step.deeds.iter().filter_map(|order| match order {
+        let lines = step.actions.iter().filter_map(|order| match order {
             Order::Do(line) => Some(line.as_str()),
             _ => None,
         });

@@ -112,7 +112,7 @@ fn recipes(model: &Model, client: ClientId) -> Html {
         let group = recipe.group.iter().map(|member| wording::stored_name(&String::from_utf8_lossy(&member.data)));
         let group: Vec<String> = group.collect();
         let state_text = match recipe.kind {
-            RecipeKind::Roll | RecipeKind::Directory => {
+            RecipeKind::Group | RecipeKind::Directory => {
                 let arguments = args![n = group.len().to_string(), who = group.join(" ")];
                 words.with("recipe-sees", &arguments)
             }
@@ -144,7 +144,7 @@ const fn recipe_name(kind: RecipeKind) -> &'static str {
         RecipeKind::Producer => "recipe-producer",
         RecipeKind::Consumer => "recipe-consumer",
         RecipeKind::Member => "recipe-member",
-        RecipeKind::Roll => "recipe-roll",
+        RecipeKind::Group => "recipe-roll",
         RecipeKind::Barrier => "recipe-barrier",
         RecipeKind::Counter => "recipe-counter",
         RecipeKind::Reader => "recipe-reader",

@@ -241,7 +241,7 @@ fn list(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
                     <b class="who you" aria-hidden="true">{ wording::client_name(bar.client) }</b>
                     <span><code>{ command::typed(&bar.call.request) }</code>
                         <span class="answer">{ icon(mark) }{ answer }</span>
-                        { for place }{ for behind }{ for misfit }{ for fate(model, bar) }
+                        { for place }{ for behind }{ for misfit }{ for outcome(model, bar) }
                         <time>{ seconds(model.run.since_start(bar.call.invoked).0) }{ for took }</time>
                     </span>
                 </button>
@@ -267,7 +267,7 @@ fn answer(words: &Words, bar: &Bar<'_>) -> (String, &'static str) {
 }
 
 /// For a call without a reply, why the connection closed, and whether its node lost leadership meanwhile.
-fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
+fn outcome(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
     let words = &model.words;
     if !matches!(bar.state, "unknown" | "open") {
         return Vec::new();

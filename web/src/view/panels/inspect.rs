@@ -257,7 +257,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     ];
     let mut quote = String::new();
     let mut entries = Vec::new();
-    match &flight.cargo {
+    match &flight.body {
         PacketBody::Peer(message) => {
             if let PeerMessage::Raft(raft) = &**message {
                 quote = wording::says(words, raft);
@@ -297,7 +297,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     let middle = Span(model.run.since_start(flight.sent).0 + took / 2);
     html! {
         <>
-            <div class="title">{ wording::kind(words, &flight.cargo) }</div>
+            <div class="title">{ wording::kind(words, &flight.body) }</div>
             { if quote.is_empty() { html! {} } else { html! { <p class="quote">{ quote }</p> } } }
             { facts(words, list) }
             <div class="carried">{ for boxes }</div>

@@ -3,7 +3,7 @@
 
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Lang, Words};
-use otterkeeper_web_model::state::{Cell, Column, Copies, Fate, LogRow, Model, Ui};
+use otterkeeper_web_model::state::{Cell, Column, Copies, EntryStatus, LogRow, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
@@ -112,18 +112,18 @@ fn Row(props: &RowProps) -> Html {
 
 fn cell(words: &Words, cell: &Cell) -> Html {
     let hatched = |key| html! { <span class="snap" title={words.get(key)}><span>{ words.get(key) }</span></span> };
-    let (term, label, fate) = match cell {
+    let (term, label, status) = match cell {
         Cell::Empty => return html! {},
         Cell::Snapshot => return hatched("log-snapshot"),
         Cell::OnDisk => return hatched("log-on-disk"),
-        Cell::Entry(id, label, fate) => (id.term.0, label, fate),
+        Cell::Entry(id, label, status) => (id.term.0, label, status),
     };
-    let (class, key) = match fate {
-        Fate::Unsynced => ("entry open wet", "log-wet"),
-        Fate::Open => ("entry open", "log-open"),
-        Fate::Committed => ("entry", "log-committed"),
-        Fate::Failed => ("entry void", "log-failed"),
-        Fate::Discarded => ("entry lost", "log-discarded"),
+    let (class, key) = match status {
+        EntryStatus::Unsynced => ("entry open wet", "log-wet"),
+        EntryStatus::Open => ("entry open", "log-open"),
+        EntryStatus::Committed => ("entry", "log-committed"),
+        EntryStatus::Failed => ("entry void", "log-failed"),
+        EntryStatus::Discarded => ("entry lost", "log-discarded"),
     };
     html! {
         <div class={classes!(class, term_class(term))} title={format!("{label}: {}", words.get(key))}>

@@ -243,7 +243,7 @@ fn table(props: &PanelProps, model: &Model) -> Html {
         .iter()
         .filter(|trace| diagram.is_bright(trace));
     let rows = bright.take(ROWS).map(|trace| {
-        let fate = match trace.event {
+        let outcome = match trace.event {
             0 => words.get("link-under-way"),
             _ if trace.lost => words.get("way-lost"),
             _ => seconds(trace.ended.since(start).0),
@@ -253,7 +253,7 @@ fn table(props: &PanelProps, model: &Model) -> Html {
         html! {
             <tr key={format!("{key}-{}", trace.event)} {class} aria-selected={selected.to_string()}>
                 <td><button onclick={props.handle.on(go(model, &diagram, trace))}>{ seconds(trace.sent.since(start).0) }</button></td>
-                <td>{ fate }</td><td>{ name(trace.from) }{ " \u{2192} " }{ name(trace.to) }</td><td>{ words.get(trace.kind) }</td>
+                <td>{ outcome }</td><td>{ name(trace.from) }{ " \u{2192} " }{ name(trace.to) }</td><td>{ words.get(trace.kind) }</td>
             </tr>
         }
     });

@@ -13,7 +13,6 @@ use crate::service::command::Reconfigure;
 
 /// Why a leader does not take in an empty server by itself, or not yet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Objection {
     /// This member does not lead, or another change is under way.
     Busy,
@@ -56,14 +55,14 @@ impl View<'_> {
         {
             return Err(Objection::Busy);
         }
-        let standing = match members.wanted().member(applicant.id) {
+        let role = match members.wanted().member(applicant.id) {
             Some(old) if old.replica == applicant.replica => return Err(Objection::Member),
             Some(old) => {
                 let is_silent = raft.silence_of(old.id).is_some_and(|span| silence <= span);
                 if !is_silent && !self.settings().has(Flaw::ReplacesLiveMember) {
                     return Err(Objection::NotSilent);
                 }
-                old.standing
+                old.role
             }
             None if members.settled().member(applicant.id).is_some() => {
                 return Err(Objection::Busy);
@@ -73,13 +72,13 @@ impl View<'_> {
             {
                 return Err(Objection::Removed);
             }
-            None => applicant.standing,
+            None => applicant.role,
         };
         let voters: Vec<_> = members.settled().voters().collect();
         if !raft.reaches_majority_without(&voters, Some(applicant.id)) {
             return Err(Objection::NoQuorum);
         }
-        let joining = Vec::from([applicant.with_role(standing)]);
+        let joining = Vec::from([applicant.with_role(role)]);
         let leaving = Vec::new();
         Ok(Reconfigure {
             version: Some(replica.machine.members_revision()),

@@ -67,7 +67,7 @@ impl Replica {
                 }
             }
             Subject::Session(id) => Explained::Session {
-                fate: self.session_status(*id),
+                status: self.session_status(*id),
                 since,
             },
         }))

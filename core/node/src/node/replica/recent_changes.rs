@@ -382,7 +382,7 @@ mod tests {
 
     fn status(alone: &mut Alone, conn: ConnId, id: SessionId) -> SessionStatus {
         match explain(alone, conn, Subject::Session(id)) {
-            Explained::Session { fate, .. } => fate,
+            Explained::Session { status, .. } => status,
             other @ Explained::Znode { .. } => panic!("{other:?}"),
         }
     }

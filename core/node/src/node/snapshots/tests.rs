@@ -55,8 +55,8 @@ fn a_server_frees_old_entries_and_snapshots_without_further_requests() {
                 .ask(conn, write(&format!("create /{at}-{tag}")))
                 .unwrap();
         }
-        let wish = Admin::TakeSnapshot;
-        alone.step(vec![NodeInput::Admin { tag, wish }]);
+        let request = Admin::TakeSnapshot;
+        alone.step(vec![NodeInput::admin(tag, request)]);
     }
     assert!(alone.node().snapshots.previous.is_none());
     let is_freeing =

@@ -58,8 +58,8 @@ fn a_snapshot_is_not_saved_before_its_entries() {
     };
     let mut node = follower(|_| {});
     append(&mut node, 5);
-    let wish = Admin::TakeSnapshot;
-    assert!(!saves(step(&mut node, NodeInput::Admin { tag: 1, wish })));
+    let request = Admin::TakeSnapshot;
+    assert!(!saves(step(&mut node, NodeInput::admin(1, request))));
     assert!(NOW < node.deadline());
     assert!(saves(step(&mut node, NodeInput::Written(WriteId(1)))));
 }

@@ -282,8 +282,8 @@ fn change_over_a_snapshot(version: Option<Index>) -> Vec<(u64, Result<(), String
     removals::request(&mut trio, vec![learner], &[]);
     let (joining, leaving) = (vec![voter], Vec::new());
     let change = members::Change::Incremental { joining, leaving };
-    let wish = Admin::Reconfigure(Reconfigure { version, change });
-    trio.tell(FAR, NodeInput::Admin { tag: 7, wish });
+    let request = Admin::Reconfigure(Reconfigure { version, change });
+    trio.tell(FAR, NodeInput::admin(7, request));
     trio.leave_far_member_behind();
     trio.done.clear();
     trio.pass(40 * 80);

@@ -174,11 +174,11 @@ fn a_mirror_gets_the_sessions_when_it_takes_over() {
         path: path::MIRROR.into(),
         znode: None,
     };
-    let wish = Admin::Mirror(Mirror {
+    let request = Admin::Mirror(Mirror {
         version: 0,
         changes: vec![end, MirroredChange::sessions(&sessions())],
     });
-    alone.step(vec![NodeInput::Admin { tag: 1, wish }]);
+    alone.step(vec![NodeInput::admin(1, request)]);
     let machine = &alone.node().replica.machine;
     assert!(!machine.is_mirror() && machine.is_digest_right());
     assert_timeouts_start_now(&mut alone);

@@ -82,8 +82,8 @@ impl Lossy {
         self.cluster.now
     }
 
-    fn admin(&mut self, member: usize, wish: Admin) {
-        self.tell(member, NodeInput::Admin { tag: 0, wish });
+    fn admin(&mut self, member: usize, request: Admin) {
+        self.tell(member, NodeInput::admin(0, request));
     }
 
     fn pass(&mut self, ms: u64) {

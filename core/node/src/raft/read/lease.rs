@@ -72,8 +72,8 @@ impl Raft {
         let own = self.config.election_min;
         let length = match self.peer_promises.iter().find(|it| it.peer == peer.id) {
             _ if self.config.has_planted_bug(Flaw::PromisesAssumedEqual) => own,
-            Some(told) if peer.promised < told.since => Span(0),
-            Some(told) => told.length.min(own),
+            Some(promise) if peer.promised < promise.since => Span(0),
+            Some(promise) => promise.length.min(own),
             None => own,
         };
         without_drift(length, self.config.clock_drift_per_mille)

@@ -66,7 +66,7 @@ fn news_of_a_commit_is_spared_while_entries_flow() {
     }
     let mut net = Net::of(configs);
     net.elect(1);
-    let told = |net: &Net| net.raft(2).commit().0;
+    let known_commit = |net: &Net| net.raft(2).commit().0;
     let write = |net: &mut Net, after_us: u64, entries: u32| {
         net.pass(Span(after_us));
         net.step(1, |raft, now, _| {
@@ -78,19 +78,23 @@ fn news_of_a_commit_is_spared_while_entries_flow() {
         net.raft(1).last().index.0
     };
     let after_a_pause = write(&mut net, 10_000, 2);
-    assert_eq!(told(&net), after_a_pause, "no entry is expected soon");
+    assert_eq!(
+        known_commit(&net),
+        after_a_pause,
+        "no entry is expected soon"
+    );
     let alone = write(&mut net, 300, 1);
-    assert_eq!(told(&net), alone, "a single write is told at once");
+    assert_eq!(known_commit(&net), alone, "a single write is told at once");
     let first = write(&mut net, 300, 2);
-    assert_eq!(told(&net), alone, "the next entry may come soon");
+    assert_eq!(known_commit(&net), alone, "the next entry may come soon");
     let second = write(&mut net, 300, 2);
-    assert_eq!(told(&net), first, "and it has come");
+    assert_eq!(known_commit(&net), first, "and it has come");
     assert!(net.raft(1).deadline() <= net.now + COMMIT_DELAY);
     net.pass(COMMIT_DELAY);
     net.step(1, |raft, now, out| raft.tick(now, out));
     net.wire.retain(|(from, ..)| *from == 1);
     net.deliver();
-    assert_eq!(told(&net), second, "no more came");
+    assert_eq!(known_commit(&net), second, "no more came");
     assert!(net.wire.is_empty(), "{:?}", net.wire);
     let third = write(&mut net, 300, 2);
     // A client of node 2 waits for the next.
@@ -102,7 +106,10 @@ fn news_of_a_commit_is_spared_while_entries_flow() {
         raft.await_commit(NodeId(2), awaited);
     });
     net.settle();
-    assert_eq!((told(&net), net.raft(3).commit().0), (awaited.0, third));
+    assert_eq!(
+        (known_commit(&net), net.raft(3).commit().0),
+        (awaited.0, third)
+    );
 }
 
 /// In etcd-io/raft, before commit a370b6f, sizes that were never subtracted made proposals fail for good.

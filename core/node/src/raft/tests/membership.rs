@@ -20,13 +20,13 @@ pub(super) fn net(voters: u64, nodes: u64, change: impl Fn(&mut NodeConfig)) -> 
 }
 
 pub(super) fn members(voters: &[u64], learners: &[u64]) -> Configuration {
-    let of = |ids: &[u64], standing| {
+    let of = |ids: &[u64], role| {
         let member = move |id: &u64| Member {
             id: NodeId(*id),
             replica: ReplicaId(0),
             address: String::new(),
             clients: String::new(),
-            standing,
+            role,
         };
         ids.iter().map(member).collect::<Vec<_>>()
     };

@@ -15,8 +15,8 @@ impl Net {
     }
 
     fn asked_to_campaign(&self, from: u64, to: u64) -> bool {
-        let told = |message: &&Message| matches!(message, Message::TimeoutNow { .. });
-        self.sent(from, to).iter().any(told)
+        let is_timeout_now = |message: &&Message| matches!(message, Message::TimeoutNow { .. });
+        self.sent(from, to).iter().any(is_timeout_now)
     }
 }
 

@@ -117,7 +117,7 @@ impl Members {
     /// The new members of a request that will not vote.
     pub(crate) fn new_learners(&self, request: &Reconfig) -> Vec<NodeId> {
         let mut new = self.joining(request);
-        new.retain(|member| member.standing == MemberRole::Learner);
+        new.retain(|member| member.role == MemberRole::Learner);
         new.into_iter().map(|member| member.id).collect()
     }
 

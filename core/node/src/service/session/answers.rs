@@ -9,7 +9,7 @@ use otterkeeper_protocol::internal::reply_bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::base::hash;
-use crate::config::{KEPT_ANSWER_BYTES, KEPT_ANSWERS};
+use crate::config::{KEPT_REPLIES, KEPT_REPLY_BYTES};
 use crate::request::{Error, Response, Stat};
 
 /// What a session knows of a numbered change.
@@ -65,8 +65,8 @@ impl Answers {
     pub(crate) fn restored(mut self) -> Option<Self> {
         (self.bytes, self.digest) = self.sums();
         let numbers = || self.kept.iter().map(|kept| kept.number);
-        let fits = self.kept.len() <= KEPT_ANSWERS
-            && self.bytes <= KEPT_ANSWER_BYTES
+        let fits = self.kept.len() <= KEPT_REPLIES
+            && self.bytes <= KEPT_REPLY_BYTES
             && numbers().is_sorted_by(|one, next| one < next)
             && numbers().all(|number| number <= self.last);
         fits.then_some(self)
@@ -103,7 +103,7 @@ impl Answers {
         self.bytes += kept.answer.bytes();
         self.digest = self.digest.wrapping_add(kept.digest());
         self.kept.push_back(kept);
-        while KEPT_ANSWERS < self.kept.len() || KEPT_ANSWER_BYTES < self.bytes {
+        while KEPT_REPLIES < self.kept.len() || KEPT_REPLY_BYTES < self.bytes {
             let Some(oldest) = self.kept.pop_front() else {
                 return;
             };
@@ -321,7 +321,7 @@ mod tests {
     #[test]
     fn a_reply_of_exactly_the_limit_is_kept() {
         let overhead = Answer::of(&made("")).unwrap().bytes();
-        let longest = made(&"/".repeat((KEPT_ANSWER_BYTES - overhead) as usize));
+        let longest = made(&"/".repeat((KEPT_REPLY_BYTES - overhead) as usize));
         let mut answers = Answers::default();
         run(&mut answers, 1, &longest);
         assert_eq!(answers.recall(1, 0), Recall::Answered(longest));

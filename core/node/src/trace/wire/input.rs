@@ -92,7 +92,7 @@ impl StoredInput {
             NodeInput::Touched { conns } => Self::Touched(conns),
             NodeInput::Written(id) => Self::Written(id),
             NodeInput::Saved(id) => Self::Saved(id),
-            NodeInput::Admin { tag, wish } => Self::Admin(tag, wish),
+            NodeInput::Admin { tag, wish: request } => Self::Admin(tag, request),
             NodeInput::ReadyReply {
                 conn,
                 tag,
@@ -160,7 +160,7 @@ impl StoredInput {
             Self::Touched(conns) => NodeInput::Touched { conns },
             Self::Written(id) => NodeInput::Written(id),
             Self::Saved(id) => NodeInput::Saved(id),
-            Self::Admin(tag, wish) => NodeInput::Admin { tag, wish },
+            Self::Admin(tag, request) => NodeInput::admin(tag, request),
             Self::ReadyReply(conn, tag, reply, close) => NodeInput::ReadyReply {
                 conn,
                 tag,

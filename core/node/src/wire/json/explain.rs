@@ -13,7 +13,7 @@ pub(super) fn success(explained: &Explained) -> Success {
             last: last.as_ref().map(last_change),
             since: Decimal(since.0),
         },
-        Explained::Session { fate, since } => session(*fate, Decimal(since.0)),
+        Explained::Session { status, since } => session(*status, Decimal(since.0)),
     }
 }
 
@@ -67,8 +67,7 @@ fn session(status: SessionStatus, since: Decimal) -> Success {
         SessionStatus::Unknown => Status::Unknown,
     };
     Success::SessionExplained {
-        status: Some(name),
-        fate: Some(name),
+        status: name,
         zxid: details.zxid,
         at_ms: details.at_ms,
         by: details.by,
@@ -118,7 +117,6 @@ pub(super) fn read(good: Success) -> Option<Explained> {
         },
         Success::SessionExplained {
             status,
-            fate,
             zxid,
             at_ms,
             by,
@@ -135,7 +133,7 @@ pub(super) fn read(good: Success) -> Option<Explained> {
                     ms: at_ms?,
                 })
             };
-            let status = match status.or(fate)? {
+            let status = match status {
                 Status::Alive => SessionStatus::Alive {
                     member: member.map_or(NodeId(0), NodeId::of_server),
                     timeout_ms: timeout_ms?,
@@ -152,7 +150,7 @@ pub(super) fn read(good: Success) -> Option<Explained> {
                 Status::Unknown => SessionStatus::Unknown,
             };
             Explained::Session {
-                fate: status,
+                status,
                 since: since.into(),
             }
         }

@@ -352,11 +352,7 @@ pub(super) enum Success {
         since: Decimal,
     },
     SessionExplained {
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        status: Option<Status>,
-        /// The earlier name of `status`, which older clients read.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        fate: Option<Status>,
+        status: Status,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         zxid: Option<Decimal>,
         #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -494,23 +494,15 @@ fn answers_and_events() {
         ),
         ("unknown", "", SessionStatus::Unknown),
     ];
-    for (name, details, fate) in statuses {
+    for (name, details, status) in statuses {
         let text = |status: &str| {
             format!(
                 r#"{{"id":7,"ok":{{"type":"session_explained",{status}{details},"since":"3"}},"zxid":"12"}}"#
             )
         };
         let since = Index(3);
-        let frame = good(Response::Explained(Explained::Session { fate, since }));
-        // Servers of earlier versions write only `fate`.
-        assert_eq!(
-            decode_server(&text(&format!(r#""fate":"{name}""#))).as_ref(),
-            Ok(&frame)
-        );
-        check(
-            &text(&format!(r#""status":"{name}","fate":"{name}""#)),
-            frame,
-        );
+        let frame = good(Response::Explained(Explained::Session { status, since }));
+        check(&text(&format!(r#""status":"{name}""#)), frame);
     }
     check(
         r#"{"id":7,"ok":{"type":"count","count":3},"zxid":"12"}"#,

@@ -90,7 +90,7 @@ fn parts_keep_the_connection_but_prove_nothing() {
     let until = bench.client.certain_until();
     (0..8).for_each(|_| bench.part_after(PING_INTERVAL, 1));
     assert_eq!(bench.sent(), vec![(EARLY_PING, Request::Ping); 8]);
-    assert_eq!(bench.events(), [Event::Unsure { session: SESSION }]);
+    assert_eq!(bench.events(), [Event::Suspended { session: SESSION }]);
     assert_eq!(bench.client.certain_until(), until);
 
     // The read and five of the pings were sent too long ago.
@@ -98,7 +98,7 @@ fn parts_keep_the_connection_but_prove_nothing() {
     (0..5).for_each(|_| bench.answer(EARLY_PING, 11, Ok(Response::Pong)));
     assert!(matches!(bench.events()[..], [Event::Done { id: 1, .. }]));
     bench.answer(EARLY_PING, 11, Ok(Response::Pong));
-    assert_eq!(bench.events(), [Event::Sure { session: SESSION }]);
+    assert_eq!(bench.events(), [Event::Resumed { session: SESSION }]);
 }
 
 #[test]

@@ -158,7 +158,7 @@ impl Dispatcher {
             Ok(Response::Data { data, .. }) if !is_gone => {
                 let value = data.clone().unwrap_or_default();
                 worker.job = Some(value.clone());
-                out.tell((id, JobEvent::Taken { name, value, token }));
+                out.emit((id, JobEvent::Taken { name, value, token }));
             }
             Err(error) if !is_gone => self.fail(&[id], *error, join(&self.entries, &name), out),
             _ => worker.is_orphaned = true,

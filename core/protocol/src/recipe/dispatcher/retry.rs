@@ -90,7 +90,7 @@ impl Retry {
 
     fn proceed(&mut self, out: &mut Out<RetryEvent>) {
         if self.names.is_empty() {
-            out.tell(RetryEvent::Done);
+            out.emit(RetryEvent::Done);
         } else if self.is_marked {
             out.ask(read(ReadKind::Data, self.current(), false));
             self.state = State::Reading;
@@ -102,7 +102,7 @@ impl Retry {
     }
 
     fn next_entry(&mut self, event: Option<RetryEvent>, out: &mut Out<RetryEvent>) {
-        out.told.extend(event);
+        out.events.extend(event);
         self.names.pop();
         self.proceed(out);
     }
@@ -147,7 +147,7 @@ impl Retry {
             (DELETE_ENTRY, _) => &self.failed_entries,
             _ => &self.failed_claims,
         };
-        out.tell(RetryEvent::Failed(error, path.clone()));
+        out.emit(RetryEvent::Failed(error, path.clone()));
     }
 
     fn ensure(&mut self, path: String, out: &mut Out<RetryEvent>) {
@@ -156,9 +156,9 @@ impl Retry {
 }
 
 impl Recipe for Retry {
-    type Told = RetryEvent;
+    type Event = RetryEvent;
 
-    fn standing(&self) -> RecipeStatus {
+    fn status(&self) -> RecipeStatus {
         match self.state {
             State::Idle => RecipeStatus::Idle,
             _ => RecipeStatus::Busy,
@@ -192,33 +192,33 @@ impl Steps for Retry {
             (State::Ensuring(ensure, path), _) => match ensure.answered(outcome, out) {
                 Ensured::Going(ensure) => self.state = State::Ensuring(ensure, path),
                 Ensured::Done => self.proceed(out),
-                Ensured::Failed(error) => out.tell(failed(error, &path)),
-                Ensured::Stopped => out.tell(failed(Error::SessionExpired, &path)),
+                Ensured::Failed(error) => out.emit(failed(error, &path)),
+                Ensured::Stopped => out.emit(failed(Error::SessionExpired, &path)),
             },
             (State::Listing, Ok(Response::Children { names, .. })) => {
                 self.names.clone_from(names);
                 self.names.sort_unstable_by(|a, b| b.cmp(a));
                 self.proceed(out);
             }
-            (State::Listing, Err(Error::NoNode)) => out.tell(RetryEvent::Done),
-            (State::Listing, Err(error)) => out.tell(failed(error, &self.failed_entries)),
+            (State::Listing, Err(Error::NoNode)) => out.emit(RetryEvent::Done),
+            (State::Listing, Err(error)) => out.emit(failed(error, &self.failed_entries)),
             (State::Marking, Ok(_)) => {
                 self.is_marked = true;
                 self.proceed(out);
             }
             (State::Marking, Err(Error::NoNode)) => self.ensure(self.failed_claims.clone(), out),
-            (State::Marking, Err(error)) => out.tell(failed(error, &self.failed_claims)),
+            (State::Marking, Err(error)) => out.emit(failed(error, &self.failed_claims)),
             (State::Reading, Ok(Response::Data { data, stat })) => {
                 self.move_back(data.clone(), stat.version, out);
             }
             (State::Reading, Err(Error::NoNode)) => self.next_entry(None, out),
-            (State::Reading, Err(error)) => out.tell(failed(error, &self.current())),
+            (State::Reading, Err(error)) => out.emit(failed(error, &self.current())),
             (State::Moving, Ok(Response::Multi(results))) => match first_failure(results) {
                 None => self.next_entry(Some(RetryEvent::Moved), out),
                 Some((operation, error)) => self.move_failed(operation, error, out),
             },
             (State::Moving, Err(error)) => self.move_failed(CREATE_ENTRY, error, out),
-            (_, Ok(_)) => out.tell(failed(Error::Unimplemented, &self.failed_entries)),
+            (_, Ok(_)) => out.emit(failed(Error::Unimplemented, &self.failed_entries)),
         }
     }
 }

@@ -196,7 +196,7 @@ fn workers_without_room_wait_for_another_claim_to_end() {
     for number in 1..=20 {
         assert_eq!(taken(&mut world, B), [entry(number)]);
         world.release(B, number as u64, Verdict::Finish);
-        assert_eq!(world.clients[B].out.told.remove(0), (number as u64, Done));
+        assert_eq!(world.clients[B].out.events.remove(0), (number as u64, Done));
     }
     // One freed claim does not send all workers after it.
     assert!(world.clients[B].requests - before < 20 * 5);

@@ -32,7 +32,7 @@ fn a_put_with_an_unknown_outcome_is_reported_and_not_repeated() {
     let mut producer = Producer::new("/q");
     producer.put(100, "job".into(), &mut Out::default());
     let out = done(&mut producer, Err(Error::OutcomeUnknown));
-    assert_eq!(out.told, [ProducerEvent::Failed(Error::OutcomeUnknown)]);
+    assert_eq!(out.events, [ProducerEvent::Failed(Error::OutcomeUnknown)]);
     assert_eq!(out.requests, []);
 }
 
@@ -42,7 +42,7 @@ fn all_values_of_a_batch_share_an_unknown_outcome() {
     assert_eq!(sizes(&out), [3]);
     let out = done(&mut producer, Err(Error::OutcomeUnknown));
     assert_eq!(
-        out.told,
+        out.events,
         [const { ProducerEvent::Failed(Error::OutcomeUnknown) }; 3]
     );
     assert_eq!(out.requests, []);
@@ -53,11 +53,11 @@ fn a_refused_batch_fails_only_the_values_that_do_not_fit() {
     let (mut producer, _) = batch(2, 1);
     let results = [Err(Error::Ok), Err(Error::QuotaExceeded)].into();
     let out = done(&mut producer, Ok(Response::Multi(results)));
-    assert_eq!((sizes(&out), out.told), ([1].into(), Vec::new()));
+    assert_eq!((sizes(&out), out.events), ([1].into(), Vec::new()));
     let stored = ProducerEvent::Stored { name: "a".into() };
-    assert_eq!(done(&mut producer, created("a")).told, [stored]);
+    assert_eq!(done(&mut producer, created("a")).events, [stored]);
     let out = done(&mut producer, Err(Error::QuotaExceeded));
-    assert_eq!(out.told, [ProducerEvent::Failed(Error::QuotaExceeded)]);
+    assert_eq!(out.events, [ProducerEvent::Failed(Error::QuotaExceeded)]);
 }
 
 #[test]
@@ -67,5 +67,5 @@ fn batches_grow_only_as_far_as_the_servers_have_accepted_them() {
     assert_eq!(sizes(&done(&mut producer, created("a"))), [3]);
     let results = ["b", "c", "d"].map(created).into();
     let out = done(&mut producer, Ok(Response::Multi(results)));
-    assert_eq!((sizes(&out), out.told.len()), ([9].into(), 3));
+    assert_eq!((sizes(&out), out.events.len()), ([9].into(), 3));
 }

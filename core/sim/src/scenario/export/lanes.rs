@@ -167,22 +167,22 @@ impl Writer for Lanes {
 
     fn event(&mut self, sim: &Sim, event: &SimEvent) {
         self.look(sim, false);
-        let (flight, from, to, cargo, lost) = match &event.what {
+        let (flight, from, to, body, lost) = match &event.what {
             EventDetail::Delivered {
                 flight,
                 from,
                 to,
-                cargo,
+                body,
                 ..
-            } => (flight, *from, *to, cargo, None),
+            } => (flight, *from, *to, body, None),
             EventDetail::Lost {
                 flight,
                 from,
                 to,
-                cargo,
+                body,
                 at_per_mille,
                 ..
-            } => (flight, *from, *to, cargo, Some(*at_per_mille)),
+            } => (flight, *from, *to, body, Some(*at_per_mille)),
             EventDetail::Intervened(intervention) => {
                 return self.across("intervention", &described(intervention), event.time);
             }
@@ -194,7 +194,7 @@ impl Writer for Lanes {
         let row = self.next(event.time);
         let place = self.sent.iter().position(|(sent, _)| sent == flight);
         let left = place.map_or(row - 1, |place| self.sent.swap_remove(place).1);
-        self.arrow((from, left), to, cargo, lost);
+        self.arrow((from, left), to, body, lost);
     }
 
     fn finish(&mut self, sim: &Sim) -> String {

@@ -150,7 +150,7 @@ impl Writer for Perfetto {
     fn sent(&mut self, _sim: &Sim, flight: &Packet) {
         self.sent.push(flight.id);
         let at = self.since(flight.sent);
-        self.flow('s', flight.id, flight.from, &flight.cargo, at);
+        self.flow('s', flight.id, flight.from, &flight.body, at);
     }
 
     fn event(&mut self, sim: &Sim, event: &SimEvent) {
@@ -158,16 +158,16 @@ impl Writer for Perfetto {
         self.look(sim, at);
         match &event.what {
             EventDetail::Delivered {
-                flight, to, cargo, ..
+                flight, to, body, ..
             } => {
                 self.left(*flight);
-                self.flow('f', *flight, *to, cargo, at);
+                self.flow('f', *flight, *to, body, at);
             }
             EventDetail::Lost {
                 flight,
                 from,
                 to,
-                cargo: carried,
+                body: carried,
                 why,
                 ..
             } => {

@@ -77,7 +77,7 @@ impl Writer for ShiViz {
         let clock = match original {
             Some(original) => original.clock.clone(),
             None => {
-                let text = packet_body(&flight.cargo);
+                let text = packet_body(&flight.body);
                 self.happens(flight.from, &format!("sends #{} {text}", flight.id.0))
             }
         };
@@ -91,7 +91,7 @@ impl Writer for ShiViz {
             EventDetail::Delivered {
                 flight,
                 to,
-                cargo: got,
+                body: got,
                 ..
             } => {
                 let sent = self.arrived(*flight).unwrap_or_default();
@@ -109,7 +109,7 @@ impl Writer for ShiViz {
             EventDetail::Lost {
                 flight,
                 from,
-                cargo: lost,
+                body: lost,
                 ..
             } => {
                 if self.arrived(*flight).is_some() {

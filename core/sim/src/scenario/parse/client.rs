@@ -51,7 +51,7 @@ pub(crate) const ROLES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asle
 /// has nothing to do there. Of two that believe to hold it, one can be `asleep`: its process is paused.
 pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, String> {
     let is_it = |client: &ClientId| {
-        let mut here = sim.standings(*client).filter(|(_, at, _)| *at == path);
+        let mut here = sim.statuses(*client).filter(|(_, at, _)| *at == path);
         match role {
             "holder" | "awake" | "asleep" => {
                 here.any(|(.., status)| matches!(status, RecipeStatus::Holding { .. }))
@@ -141,8 +141,8 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
         ["ls-watch", path] => read(ReadKind::Children, path, true),
         ["sync"] => Request::Sync { path: "/".into() },
         _ => {
-            let wish = command(words).ok_or("no such request")?;
-            return Ok(SimAction::Recipe { client, wish });
+            let command = command(words).ok_or("no such request")?;
+            return Ok(SimAction::Recipe { client, command });
         }
     };
     Ok(SimAction::Client { client, request })

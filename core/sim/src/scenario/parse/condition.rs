@@ -17,8 +17,7 @@ use crate::scenario::format::{packet_body, reply_text, role_name};
 use crate::sim::{CallEnd, ClientId, Packet, Property, Sim};
 
 /// The longest time that an `until` waits, in virtual time.
-#[doc(alias = "TIMEOUT")]
-pub const PATIENCE: Span = Span::from_ms(60_000);
+pub const WAIT_LIMIT: Span = Span::from_ms(60_000);
 
 /// Whether a condition holds at this moment:
 ///
@@ -98,12 +97,12 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         ["gone", name] => clients(named(name)).next().is_none(),
         ["watching", name, path] => sim.watches(named(name)).any(|(at, _)| at == path),
         ["detached", name] => clients(named(name)).any(|client| !client.attached),
-        ["holds", name, path] => sim.standings(named(name)).any(|(_, at, standing)| {
-            at == path && matches!(standing, RecipeStatus::Holding { .. })
-        }),
+        ["holds", name, path] => sim
+            .statuses(named(name))
+            .any(|(_, at, status)| at == path && matches!(status, RecipeStatus::Holding { .. })),
         ["waits", name, path] => sim
-            .standings(named(name))
-            .any(|(_, at, standing)| at == path && standing == RecipeStatus::Waiting),
+            .statuses(named(name))
+            .any(|(_, at, status)| at == path && status == RecipeStatus::Waiting),
         ["holders", path, than, value] => {
             let holds = |client: &ClientId| sim.tokens(*client).any(|(at, _)| at == path);
             let ids = sim.clients().map(|client| client.id);
@@ -111,8 +110,8 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         }
         ["waiters", path, than, value] => {
             let waits = |client: &ClientId| {
-                let mut standings = sim.standings(*client);
-                standings.any(|(_, at, status)| at == path && status == RecipeStatus::Waiting)
+                let mut statuses = sim.statuses(*client);
+                statuses.any(|(_, at, status)| at == path && status == RecipeStatus::Waiting)
             };
             let ids = sim.clients().map(|client| client.id);
             compare(ids.filter(waits).count() as u64, than, value)?
@@ -146,7 +145,7 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         }
         ["flight", "any", kind] => {
             let carries =
-                |flight: &Packet| packet_body(&flight.cargo).split(' ').next() == Some(kind);
+                |flight: &Packet| packet_body(&flight.body).split(' ').next() == Some(kind);
             sim.packets().any(carries)
         }
         ["flight", link, kind] => find(sim, link, kind).is_ok(),

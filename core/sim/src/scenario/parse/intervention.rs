@@ -305,7 +305,7 @@ pub(crate) fn find(sim: &Sim, on: &str, kind: &str) -> Result<FlightId, String> 
     let (from, to) = link(sim, on)?;
     let fits = |flight: &&Packet| {
         (flight.from, flight.to) == (End::Node(from), End::Node(to))
-            && packet_body(&flight.cargo).split(' ').next() == Some(kind)
+            && packet_body(&flight.body).split(' ').next() == Some(kind)
     };
     let found = sim.packets().find(fits).map(|flight| flight.id);
     found.ok_or_else(|| format!("no {kind} is in flight"))

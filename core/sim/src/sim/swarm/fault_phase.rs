@@ -287,8 +287,11 @@ impl<'a> FaultPhase<'a> {
                 repeat: true,
             });
             let (path, kind) = ("/ours".into(), Kind::Exclusive);
-            let wish = RecipeCommand::Lock { path, kind };
-            let lock = SimAction::Recipe { client: ours, wish };
+            let command = RecipeCommand::Lock { path, kind };
+            let lock = SimAction::Recipe {
+                client: ours,
+                command,
+            };
             self.sim.intervene(&lock);
             self.sim
                 .add_contender((library, Task::Lock), servers, TIMEOUT);

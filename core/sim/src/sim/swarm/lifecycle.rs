@@ -50,11 +50,9 @@ const SERVERS: [NodeId; 6] = [
     NodeId(6),
 ];
 
-/// The result of [`simulate_life`].
+/// The result of [`simulate_lifecycle`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-#[doc(alias = "LifecycleOutcome")]
-pub struct LifeOutcome {
+pub struct LifecycleOutcome {
     /// The birth and the episodes, for people.
     pub plan: String,
     /// The first failure, if there was one.
@@ -98,20 +96,23 @@ struct World {
     has_ballast: bool,
     has_slow_disk: bool,
     writes: BTreeMap<Uid, Writes>,
-    outcome: LifeOutcome,
+    outcome: LifecycleOutcome,
 }
 
 /// Runs the life of a cluster that this seed draws. A quarter of the swarm's seeds include it.
 #[must_use]
-#[doc(alias = "simulate_lifecycle")]
-pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
+pub fn simulate_lifecycle(seed: u64, flaw: Option<Flaw>) -> LifecycleOutcome {
     let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live();
     world.end()
 }
 
 /// Runs a short life that consists of one episode.
-pub(super) fn simulate_episode(seed: u64, episode: Episode, flaw: Option<Flaw>) -> LifeOutcome {
+pub(super) fn simulate_episode(
+    seed: u64,
+    episode: Episode,
+    flaw: Option<Flaw>,
+) -> LifecycleOutcome {
     let mut world = World::new(seed, flaw);
     let (Ok(()) | Err(Over)) = world.live_through(episode);
     world.end()
@@ -140,7 +141,7 @@ impl World {
             has_ballast: false,
             has_slow_disk: false,
             writes: BTreeMap::new(),
-            outcome: LifeOutcome {
+            outcome: LifecycleOutcome {
                 plan: String::new(),
                 failure: None,
                 states: BTreeSet::new(),
@@ -152,7 +153,7 @@ impl World {
         }
     }
 
-    fn end(mut self) -> LifeOutcome {
+    fn end(mut self) -> LifecycleOutcome {
         self.count_inputs();
         self.outcome
     }

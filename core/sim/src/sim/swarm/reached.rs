@@ -315,7 +315,7 @@ pub(super) fn count(sim: &mut Sim, gathered: &mut Gathered) {
             EventDetail::Note { note, .. } => count_note(note, reached),
             // The core's client sends `setWatches` by itself.
             EventDetail::Delivered {
-                cargo: PacketBody::Reply { reply, .. },
+                body: PacketBody::Reply { reply, .. },
                 ..
             } => {
                 let are_set = matches!(reply.result, Ok(Response::WatchesSet { .. }));

@@ -285,14 +285,14 @@ impl Run {
         let has_ended = |(kind, _, status): (RecipeKind, &str, RecipeStatus)| {
             let only_watches = matches!(
                 kind,
-                RecipeKind::Roll | RecipeKind::Reader | RecipeKind::Directory
+                RecipeKind::Group | RecipeKind::Reader | RecipeKind::Directory
             );
             status == RecipeStatus::Idle || only_watches
         };
         self.eventually("all recipes end", |sim| {
             let mut clients = APPLICATIONS.into_iter();
             pools(sim).all(WorkerPool::has_ended)
-                && clients.all(|it| is_idle(sim, it) && sim.standings(it).all(has_ended))
+                && clients.all(|it| is_idle(sim, it) && sim.statuses(it).all(has_ended))
                 && is_current(sim)
         })?;
         let machine = self.sim.leader_view().ok_or(Over)?.machine();
@@ -307,7 +307,7 @@ impl Run {
     /// A party ignores the command to leave while it is still entering, so that is repeated.
     fn leave_barrier(&mut self) -> Flow {
         let has_status = |sim: &Sim, client, wanted| {
-            let mut recipes = sim.standings(client);
+            let mut recipes = sim.statuses(client);
             recipes.any(|(kind, _, status)| kind == RecipeKind::Barrier && status == wanted)
         };
         self.eventually("the barrier's parties get their replies", |sim| {
@@ -370,8 +370,8 @@ impl Run {
     }
 
     fn command(&mut self, client: ClientId, commands: Vec<RecipeCommand>) {
-        for wish in commands {
-            self.sim.intervene(&SimAction::Recipe { client, wish });
+        for command in commands {
+            self.sim.intervene(&SimAction::Recipe { client, command });
         }
     }
 

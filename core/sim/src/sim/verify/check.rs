@@ -25,7 +25,6 @@ use crate::sim::{SimSettings, place_of};
 
 /// The first violation of a property.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Counterexample {
     /// The property.
     pub property: Property,

@@ -5,7 +5,6 @@ use alloc::string::String;
 /// A safety or liveness property of a cluster.
 // See docs/invariants.md.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
 pub enum Property {
     /// At most one leader is elected in a term, and no member votes for two candidates.
     ElectionSafety,

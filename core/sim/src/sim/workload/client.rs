@@ -244,8 +244,8 @@ impl Client {
     }
 
     /// The client's recipes: kind, path and status of each.
-    pub(crate) fn standings(&self) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
-        self.recipes.standings()
+    pub(crate) fn statuses(&self) -> impl Iterator<Item = (RecipeKind, &str, RecipeStatus)> {
+        self.recipes.statuses()
     }
 
     /// The members of a group, as the client's group watcher sees them.
@@ -346,18 +346,18 @@ impl Client {
     }
 
     /// Handles a message. One of an earlier connection is ignored.
-    pub(crate) fn arrive(&mut self, context: &mut ClientContext<'_>, cargo: PacketBody) -> Verdict {
+    pub(crate) fn arrive(&mut self, context: &mut ClientContext<'_>, body: PacketBody) -> Verdict {
         let Some((conn, link, _)) = self.conn else {
             return Ok(());
         };
-        if cargo.conn() != Some(conn) {
+        if body.conn() != Some(conn) {
             return Ok(());
         }
         if let Some(inbox) = &mut self.paused {
-            inbox.push_back(cargo);
+            inbox.push_back(body);
             return Ok(());
         }
-        match cargo {
+        match body {
             PacketBody::Reply { tag, reply, .. } => {
                 let tag = self.returned(context, tag, &reply)?;
                 self.input(context, Input::Reply { link, tag, reply })
@@ -458,10 +458,10 @@ impl Client {
             inputs.push_back(self.new_recipe_call(request));
             self.recipes.asked(place, self.last_call);
         }
-        for event in &wanted.told {
+        for event in &wanted.events {
             self.application.observe(event);
         }
-        let events = wanted.told.into_iter().map(ClientEvent::Recipe);
+        let events = wanted.events.into_iter().map(ClientEvent::Recipe);
         context.events.extend(events);
     }
 
@@ -576,8 +576,8 @@ impl Client {
             after,
             first,
         });
-        let cargo = PacketBody::Request { conn, tag, request };
-        context.net.client_sends(context.now, self.id, node, cargo);
+        let body = PacketBody::Request { conn, tag, request };
+        context.net.client_sends(context.now, self.id, node, body);
     }
 
     /// Handles an event of the core's client.
@@ -628,7 +628,7 @@ impl Client {
             }
             Event::Done { id, ref outcome } => self.done(context, id, outcome),
             Event::Watch(ref event) => context.events.push(ClientEvent::Watch(event.clone())),
-            Event::Unsure { .. } | Event::Sure { .. } | Event::Missed { .. } => {}
+            Event::Suspended { .. } | Event::Resumed { .. } | Event::Missed { .. } => {}
         }
         Ok(())
     }

@@ -211,8 +211,8 @@ impl Contender {
         self.sent = world.now;
         self.pending.push_back(request.clone());
         let tag = 0;
-        let cargo = PacketBody::Request { conn, tag, request };
-        world.net.client_sends(world.now, self.id, node, cargo);
+        let body = PacketBody::Request { conn, tag, request };
+        world.net.client_sends(world.now, self.id, node, body);
     }
 
     fn lose(&mut self, now: Time, reason: Option<CloseReason>) {
@@ -222,12 +222,12 @@ impl Contender {
         self.pending.clear();
     }
 
-    fn arrive(&mut self, world: &mut World<'_>, cargo: PacketBody) -> Verdict {
-        if cargo.conn() != self.conn.map(|(conn, _)| conn) {
+    fn arrive(&mut self, world: &mut World<'_>, body: PacketBody) -> Verdict {
+        if body.conn() != self.conn.map(|(conn, _)| conn) {
             return Ok(());
         }
         self.heard = world.now;
-        match cargo {
+        match body {
             PacketBody::End { reason, .. } => self.lose(world.now, reason),
             PacketBody::Watch { event, .. } => return self.hear(&event),
             PacketBody::Reply { reply, .. } => match self.pending.pop_front() {
@@ -379,7 +379,7 @@ impl Sim {
     }
 
     /// Gives a contender a message, or wakes it without one.
-    pub(crate) fn run_contender(&mut self, place: usize, cargo: Option<PacketBody>) {
+    pub(crate) fn run_contender(&mut self, place: usize, body: Option<PacketBody>) {
         let world = &mut World {
             now: self.now,
             net: &mut self.net,
@@ -388,10 +388,10 @@ impl Sim {
         };
         let contender = &mut self.contenders[place];
         let id = contender.id.0;
-        match cargo {
+        match body {
             None => contender.wake(world),
-            Some(cargo) => {
-                if let Err((guarantee, text)) = contender.arrive(world, cargo) {
+            Some(body) => {
+                if let Err((guarantee, text)) = contender.arrive(world, body) {
                     self.breach(guarantee, format!("client {id}: {text}"));
                 }
             }

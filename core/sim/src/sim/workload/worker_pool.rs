@@ -368,12 +368,12 @@ pub(crate) fn conflicts(one: Kind, other: Kind) -> bool {
 /// Calls a recipe, queues its requests, and returns its events.
 fn run<R: Recipe>(
     recipe: &mut R,
-    act: impl FnOnce(&mut R, &mut Out<R::Told>),
+    act: impl FnOnce(&mut R, &mut Out<R::Event>),
     who: Who,
     requests: &mut Vec<(Who, Request)>,
-) -> Vec<R::Told> {
+) -> Vec<R::Event> {
     let mut out = Out::default();
     act(recipe, &mut out);
     requests.extend(out.requests.into_iter().map(|request| (who, request)));
-    out.told
+    out.events
 }

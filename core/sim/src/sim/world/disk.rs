@@ -499,7 +499,7 @@ pub(crate) fn entry_hash(entry: &Entry) -> u64 {
                 .iter()
                 .fold(mix(hash, 3), |hash, member| {
                     let replica = member.replica.0;
-                    let hash = mix(mix(hash, member.id.0), member.standing as u64);
+                    let hash = mix(mix(hash, member.id.0), member.role as u64);
                     let hash = mix(mix(hash, replica as u64), (replica >> 64) as u64);
                     mix_bytes(hash, member.address.as_bytes())
                 })

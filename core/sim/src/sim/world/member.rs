@@ -253,19 +253,19 @@ impl Sim {
             replica: is_first(NodeId(id)),
             address: String::new(),
             clients: String::new(),
-            standing: MemberRole::Voter,
+            role: MemberRole::Voter,
         };
         Configuration::new((1..=voters).map(voter).collect())
     }
 
     /// A member of a configuration, with the disk that it has at this moment.
-    pub(crate) fn as_member(&self, id: NodeId, standing: MemberRole) -> Option<members::Member> {
+    pub(crate) fn as_member(&self, id: NodeId, role: MemberRole) -> Option<members::Member> {
         Some(members::Member {
             id,
             replica: self.member(id)?.replica,
             address: String::new(),
             clients: String::new(),
-            standing,
+            role,
         })
     }
 
@@ -473,7 +473,7 @@ impl Sim {
     }
 
     pub(crate) fn arrive_at_node(&mut self, id: NodeId, flight: Packet) {
-        if matches!(&flight.cargo, PacketBody::Peer(message) if self.is_too_new(id, message)) {
+        if matches!(&flight.body, PacketBody::Peer(message) if self.is_too_new(id, message)) {
             return;
         }
         let now = self.now;
@@ -481,7 +481,7 @@ impl Sim {
         let Some(member) = self.member_mut(id) else {
             return;
         };
-        let input = match (flight.from, flight.cargo) {
+        let input = match (flight.from, flight.body) {
             (End::Node(from), PacketBody::Peer(message)) => {
                 member.observed.heard_at = now;
                 let message = Arc::try_unwrap(message).unwrap_or_else(|shared| (*shared).clone());
@@ -547,8 +547,8 @@ impl Sim {
             if self.config.checks {
                 self.shown(id, reply.zxid);
             }
-            let cargo = PacketBody::Reply { conn, tag, reply };
-            self.net.member_sends(now, id, client, cargo);
+            let body = PacketBody::Reply { conn, tag, reply };
+            self.net.member_sends(now, id, client, body);
         } else {
             self.input(id, Vec::from([NodeInput::client(conn, tag, request)]));
         }
@@ -699,23 +699,23 @@ impl Sim {
                 conn, tag, reply, ..
             } => {
                 if let Some(client) = client(self, conn) {
-                    let cargo = PacketBody::Reply { conn, tag, reply };
-                    self.net.member_sends(now, id, client, cargo);
+                    let body = PacketBody::Reply { conn, tag, reply };
+                    self.net.member_sends(now, id, client, body);
                 }
             }
             NodeOutput::Notify { conn, event, .. } => {
                 if let Some(client) = client(self, conn) {
-                    let cargo = PacketBody::Watch { conn, event };
-                    self.net.member_sends(now, id, client, cargo);
+                    let body = PacketBody::Watch { conn, event };
+                    self.net.member_sends(now, id, client, body);
                 }
             }
             NodeOutput::Hangup { conn, reason } => {
                 if let Some(client) = self.members[place].conns.remove(&conn) {
-                    let cargo = PacketBody::End {
+                    let body = PacketBody::End {
                         conn,
                         reason: Some(reason.into()),
                     };
-                    self.net.member_sends(now, id, client, cargo);
+                    self.net.member_sends(now, id, client, body);
                 }
             }
             NodeOutput::Note(note) => {
@@ -750,9 +750,9 @@ impl Sim {
     }
 
     /// Sends a message to another member, and notes one that is lost at once.
-    pub(crate) fn send(&mut self, from: NodeId, to: NodeId, cargo: PacketBody) {
-        let admitted = matches!(cargo, PacketBody::PeerLost) || self.is_admitted(from, to);
-        if let Some(flight) = self.net.send(self.now, (from, to), cargo, admitted) {
+    pub(crate) fn send(&mut self, from: NodeId, to: NodeId, body: PacketBody) {
+        let admitted = matches!(body, PacketBody::PeerLost) || self.is_admitted(from, to);
+        if let Some(flight) = self.net.send(self.now, (from, to), body, admitted) {
             let up = self.net.link(from, to).up;
             let why = match (admitted, up) {
                 (false, _) => LossReason::NotAdmitted,

@@ -198,7 +198,7 @@ impl Net {
         &mut self,
         now: Time,
         (from, to): (NodeId, NodeId),
-        cargo: PacketBody,
+        body: PacketBody,
         admitted: bool,
     ) -> Option<Packet> {
         let place = self.place(from, to)?;
@@ -214,11 +214,11 @@ impl Net {
             self.rng
                 .between(profile.delay_min.0, profile.delay_max.0.saturating_mul(2)),
         );
-        let reliable = matches!(cargo, PacketBody::PeerLost);
+        let reliable = matches!(body, PacketBody::PeerLost);
         let mut arrives = now + delay;
         // Bulk data uses a separate connection, so heartbeats do not queue behind it.
         let mut is_queued = false;
-        if let (Some(busy), PacketBody::Peer(message)) = (self.narrow.get_mut(&to), &cargo)
+        if let (Some(busy), PacketBody::Peer(message)) = (self.narrow.get_mut(&to), &body)
             && let PeerMessage::Raft(raft) = &**message
             && is_bulk(message)
             && up
@@ -233,7 +233,7 @@ impl Net {
         if clogged {
             arrives = Time::NEVER;
         }
-        let flight = self.make(now, End::Node(from), End::Node(to), arrives, cargo);
+        let flight = self.make(now, End::Node(from), End::Node(to), arrives, body);
         if !up || !admitted || (lost && !reliable) {
             return Some(flight);
         }
@@ -254,30 +254,18 @@ impl Net {
     }
 
     /// Sends a client's message to the member at the other end of its connection.
-    pub(crate) fn client_sends(
-        &mut self,
-        now: Time,
-        from: ClientId,
-        to: NodeId,
-        cargo: PacketBody,
-    ) {
-        self.stream(now, End::Client(from), End::Node(to), cargo);
+    pub(crate) fn client_sends(&mut self, now: Time, from: ClientId, to: NodeId, body: PacketBody) {
+        self.stream(now, End::Client(from), End::Node(to), body);
     }
 
     /// Sends a member's message to the client at the other end of its connection.
-    pub(crate) fn member_sends(
-        &mut self,
-        now: Time,
-        from: NodeId,
-        to: ClientId,
-        cargo: PacketBody,
-    ) {
-        self.stream(now, End::Node(from), End::Client(to), cargo);
+    pub(crate) fn member_sends(&mut self, now: Time, from: NodeId, to: ClientId, body: PacketBody) {
+        self.stream(now, End::Node(from), End::Client(to), body);
     }
 
     /// Sends a message on its client connection, after the earlier ones.
-    fn stream(&mut self, now: Time, from: End, to: End, cargo: PacketBody) {
-        let conn = cargo.conn().expect("a message of a client connection");
+    fn stream(&mut self, now: Time, from: End, to: End, body: PacketBody) {
+        let conn = body.conn().expect("a message of a client connection");
         let delay = Span(
             self.rng
                 .between(self.client_link.delay_min.0, self.client_link.delay_max.0),
@@ -292,7 +280,7 @@ impl Net {
         } else {
             arrives
         };
-        let flight = self.make(now, from, to, arrives, cargo);
+        let flight = self.make(now, from, to, arrives, body);
         self.add(flight);
     }
 
@@ -345,10 +333,10 @@ impl Net {
         let Some(flight) = self.flights.get(&id) else {
             return;
         };
-        let stream = flight.cargo.conn().map(|conn| (conn, flight.from));
+        let stream = flight.body.conn().map(|conn| (conn, flight.from));
         let same = |other: &&Packet| match stream {
             None => other.id == id,
-            Some((conn, from)) => other.cargo.conn() == Some(conn) && other.from == from,
+            Some((conn, from)) => other.body.conn() == Some(conn) && other.from == from,
         };
         let ids: Vec<FlightId> = self.flights.values().filter(same).map(|f| f.id).collect();
         for other in ids {
@@ -394,8 +382,8 @@ impl Net {
         (from < self.members && to < self.members && from != to).then(|| from * self.members + to)
     }
 
-    fn make(&mut self, now: Time, from: End, to: End, arrives: Time, cargo: PacketBody) -> Packet {
-        Packet::new(self.next_id(), from, to, now, arrives, cargo)
+    fn make(&mut self, now: Time, from: End, to: End, arrives: Time, body: PacketBody) -> Packet {
+        Packet::new(self.next_id(), from, to, now, arrives, body)
     }
 
     fn add(&mut self, flight: Packet) {

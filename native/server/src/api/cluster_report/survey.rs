@@ -288,7 +288,7 @@ impl Asked {
 fn shown(member: &Member, answer: Answer, age: Option<Duration>) -> ClusterMember {
     ClusterMember {
         id: member.id.server_id(),
-        role: member_role_name(member.standing),
+        role: member_role_name(member.role),
         address: member.address.to_string(),
         state: answer.state,
         why: None,

@@ -38,7 +38,6 @@ pub(in crate::driver) fn visit_paths(
                 }
             }
         }
-        _ => {}
     }
 }
 

@@ -32,8 +32,7 @@ const READ_AHEAD: usize = 8;
 
 /// Why a file cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(alias = "SnapshotDamage")]
-pub enum Flaw {
+pub enum SnapshotDamage {
     /// It is no snapshot.
     Foreign,
     /// It has another version of the format.
@@ -42,7 +41,7 @@ pub enum Flaw {
     Damaged(usize),
 }
 
-impl Flaw {
+impl SnapshotDamage {
     /// The flaw behind an error of a [`Reader`], unless reading itself has failed.
     pub fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
@@ -53,7 +52,7 @@ impl Flaw {
     }
 }
 
-impl fmt::Display for Flaw {
+impl fmt::Display for SnapshotDamage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Foreign => f.write_str("it is not a snapshot"),
@@ -66,7 +65,7 @@ impl fmt::Display for Flaw {
     }
 }
 
-impl core::error::Error for Flaw {}
+impl core::error::Error for SnapshotDamage {}
 
 /// Turns the parts of a snapshot into the bytes of its file.
 pub(crate) struct Encoder {
@@ -154,15 +153,17 @@ impl<R: BufRead> Reader<R> {
         let is_compressed = match head.strip_prefix(MAGIC) {
             Some([PLAIN]) => false,
             Some([COMPRESSED]) => true,
-            Some(&[digit @ b'0'..=b'9']) => return Err(Flaw::Version(digit.into()).into_error()),
-            _ => return Err(Flaw::Foreign.into_error()),
+            Some(&[digit @ b'0'..=b'9']) => {
+                return Err(SnapshotDamage::Version(digit.into()).into_error());
+            }
+            _ => return Err(SnapshotDamage::Foreign.into_error()),
         };
         let mut pieces = Pieces {
             from,
             at: head.len(),
         };
         let meta = layout::Reader(&pieces.next()?).meta().flatten();
-        let meta = meta.ok_or_else(|| Flaw::Damaged(head.len()).into_error())?;
+        let meta = meta.ok_or_else(|| SnapshotDamage::Damaged(head.len()).into_error())?;
         Ok(Self {
             meta,
             pieces,
@@ -179,10 +180,10 @@ impl<R: BufRead> Reader<R> {
             if piece == self.parts.to_le_bytes() {
                 return Ok(None);
             }
-            return Err(Flaw::Damaged(self.pieces.at).into_error());
+            return Err(SnapshotDamage::Damaged(self.pieces.at).into_error());
         }
         if self.is_compressed {
-            piece = decompress(&piece).ok_or_else(|| Flaw::Damaged(at).into_error())?;
+            piece = decompress(&piece).ok_or_else(|| SnapshotDamage::Damaged(at).into_error())?;
         }
         self.parts += 1;
         Ok(Some(piece.into()))
@@ -233,14 +234,14 @@ impl<R: BufRead> Iterator for Reader<R> {
 }
 
 /// Reads a whole file.
-pub fn read(bytes: &Bytes) -> Result<SnapshotImage, Flaw> {
+pub fn read(bytes: &Bytes) -> Result<SnapshotImage, SnapshotDamage> {
     let image = Reader::open(&bytes[..]).and_then(|reader| {
         Ok(SnapshotImage {
             meta: reader.meta.clone(),
             parts: reader.collect::<io::Result<_>>()?,
         })
     });
-    image.map_err(|error| Flaw::of(&error).unwrap_or(Flaw::Foreign))
+    image.map_err(|error| SnapshotDamage::of(&error).unwrap_or(SnapshotDamage::Foreign))
 }
 
 struct Pieces<R> {
@@ -250,7 +251,7 @@ struct Pieces<R> {
 
 impl<R: Read> Pieces<R> {
     fn next(&mut self) -> io::Result<Vec<u8>> {
-        let damaged = || Flaw::Damaged(self.at).into_error();
+        let damaged = || SnapshotDamage::Damaged(self.at).into_error();
         let head = take(&mut self.from, 8)?;
         let mut fields = layout::Reader(&head);
         let (length, expected) = fields.u32().zip(fields.u32()).ok_or_else(damaged)?;

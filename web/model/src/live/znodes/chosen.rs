@@ -81,8 +81,8 @@ impl Chosen {
             (_, Ok(Response::Explained(Explained::Znode { mode, last, .. }))) => {
                 (self.mode, self.last) = (mode, last);
             }
-            (_, Ok(Response::Explained(Explained::Session { fate, .. }))) => {
-                self.owner = Some(fate)
+            (_, Ok(Response::Explained(Explained::Session { status, .. }))) => {
+                self.owner = Some(status)
             }
             (Detail::Data, Err(error)) => self.error = Some(error),
             (Detail::Acl, Err(_)) => self.acl = None,

@@ -106,18 +106,18 @@ impl Model {
         let is_stale =
             |it| matches!(it, RecipeStatus::Holding { token: Some(own) } if own < highest);
         let mut frozen = self.sim().clients().filter(|it| it.paused).map(|it| it.id);
-        frozen.find(|id| self.sim().standings(*id).any(|it| is_stale(it.2)))
+        frozen.find(|id| self.sim().statuses(*id).any(|it| is_stale(it.2)))
     }
 
     fn has_frozen_master(&self) -> bool {
         let frozen = self.sim().clients().filter(|it| it.paused);
-        let mut recipes = frozen.flat_map(|it| self.sim().standings(it.id));
+        let mut recipes = frozen.flat_map(|it| self.sim().statuses(it.id));
         recipes.any(|it| matches!(it, (RecipeKind::Election, _, RecipeStatus::Holding { .. })))
     }
 }
 
 fn holds(sim: &Sim, id: ClientId, kind: RecipeKind) -> bool {
-    let mut recipes = sim.standings(id);
+    let mut recipes = sim.statuses(id);
     recipes.any(|recipe| recipe.0 == kind && matches!(recipe.2, RecipeStatus::Holding { .. }))
 }
 
@@ -125,7 +125,7 @@ const fn is_put(action: &SimAction) -> bool {
     matches!(
         action,
         SimAction::Recipe {
-            wish: RecipeCommand::Put { .. },
+            command: RecipeCommand::Put { .. },
             ..
         }
     )

@@ -107,7 +107,7 @@ impl Model {
         let (parent, full) = path.rsplit_once('/').unwrap_or_default();
         let name = short(full, usize::from(!parent.is_empty()));
         let renamed = self.run.interventions().iter().find_map(|one| {
-            let (SimAction::Recipe { wish: command, .. } | SimAction::Loop { command, .. }) =
+            let (SimAction::Recipe { command, .. } | SimAction::Loop { command, .. }) =
                 &one.intervention
             else {
                 return None;
@@ -139,7 +139,7 @@ impl Model {
         let mut journal = self.run.journal().iter().rev();
         journal.find_map(|event| match client_event(&event.what)?.1 {
             ClientEvent::Recipe(RecipeEvent::Take {
-                told: ConsumerEvent::Taken { name, value, .. },
+                event: ConsumerEvent::Taken { name, value, .. },
                 ..
             }) if name == entry => Some(&value[..]),
             _ => None,
@@ -296,7 +296,7 @@ impl Model {
             (RecipeKind::Producer, _) => "card-adds",
             (RecipeKind::Writer, _) => "card-publishes",
             (_, RecipeStatus::Busy | RecipeStatus::Idle) => "card-busy",
-            (RecipeKind::Roll | RecipeKind::Directory, _) => "card-sees",
+            (RecipeKind::Group | RecipeKind::Directory, _) => "card-sees",
             (RecipeKind::Lock, RecipeStatus::Holding { .. }) => "card-holds-lock",
             (RecipeKind::Lock | RecipeKind::Election, _) => "card-in-line",
             (RecipeKind::Consumer, RecipeStatus::Holding { .. }) => "card-working",

@@ -196,7 +196,9 @@ mod tests {
         model.update(Intervene::Recover);
         assert!(watch(&mut model, "whole again").invites);
         let elections = model.chronicle().elections;
-        let causes = elections.iter().map(|it| it.after.map(|(deed, _)| deed));
+        let causes = elections
+            .iter()
+            .map(|it| it.after.map(|(action, _)| action));
         let expected = [
             None,
             first.map(ObservedAction::Killed),

@@ -19,7 +19,7 @@ const VALUE: usize = 10;
 
 /// The text on a message, and the term whose colour it has.
 pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>)> {
-    let text = match &flight.cargo {
+    let text = match &flight.body {
         PacketBody::Peer(message) => match &**message {
             PeerMessage::Raft(message) => return of_raft(model, flight.from, message),
             PeerMessage::Forward { commands, .. } => commands.iter().rev().find_map(|bytes| {
@@ -54,7 +54,7 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
 
 /// The request that a message carries or answers, unless it belongs to the workload.
 pub(crate) fn request_of<'a>(model: &'a Model, flight: &'a Packet) -> Option<&'a Request> {
-    match (&flight.cargo, flight.from, flight.to) {
+    match (&flight.body, flight.from, flight.to) {
         (PacketBody::Request { request, .. }, End::Client(id), _) if id.0 < WORKLOAD => {
             Some(request)
         }

@@ -89,12 +89,12 @@ pub enum Cell {
     Snapshot,
     /// An entry of a dead node that the page cannot read.
     OnDisk,
-    Entry(LogId, String, Fate),
+    Entry(LogId, String, EntryStatus),
 }
 
 /// What has become of an entry, as far as its node has learned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Fate {
+pub enum EntryStatus {
     Unsynced,
     Open,
     Committed,
@@ -131,7 +131,7 @@ impl Model {
                 let end = self.log_ends(node).0;
                 let shown = |it: &Column| Index(end.0.clamp(it.first, it.last));
                 let mut cells = Vec::from_iter(columns.iter().map(|it| self.cell(node, shown(it))));
-                cells.extend(discarded(node).map(|it| cell_of(it, Fate::Discarded)));
+                cells.extend(discarded(node).map(|it| cell_of(it, EntryStatus::Discarded)));
                 cells.resize(columns.len() + extra, Cell::Empty);
                 rows.push(LogRow {
                     node,
@@ -241,23 +241,23 @@ impl Model {
                 _ => Cell::Empty,
             };
         };
-        let fate = if !self.knows_committed(node, index) {
+        let status = if !self.knows_committed(node, index) {
             if index > durable {
-                Fate::Unsynced
+                EntryStatus::Unsynced
             } else {
-                Fate::Open
+                EntryStatus::Open
             }
         } else if self.logs.has_failed(entry.id) {
-            Fate::Failed
+            EntryStatus::Failed
         } else {
-            Fate::Committed
+            EntryStatus::Committed
         };
-        cell_of(entry, fate)
+        cell_of(entry, status)
     }
 }
 
-fn cell_of(entry: &Entry, fate: Fate) -> Cell {
-    Cell::Entry(entry.id, command::label(entry), fate)
+fn cell_of(entry: &Entry, status: EntryStatus) -> Cell {
+    Cell::Entry(entry.id, command::label(entry), status)
 }
 
 #[cfg(test)]

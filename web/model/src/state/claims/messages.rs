@@ -41,7 +41,7 @@ impl Model {
             && (!self.votes_cast().is_empty() || self.winner().is_some());
         let is_hidden = |flight: &Packet| {
             let is_selected = self.focus.selection == Some(Selection::Message(flight.id));
-            self.ui.heartbeats_hidden && is_heartbeat(&flight.cargo)
+            self.ui.heartbeats_hidden && is_heartbeat(&flight.body)
                 || is_tallied && !is_selected && speech::is_about_votes(flight)
         };
         let shown = cluster.packets().filter(|it| !is_hidden(it));
@@ -50,8 +50,8 @@ impl Model {
             return Vec::new();
         }
         // Labels get their room first.
-        flights.sort_by_key(|(flight, _)| is_heartbeat(&flight.cargo));
-        let bundle = |it: &Packet| (it.from, it.to, shape::of(&it.cargo).class);
+        flights.sort_by_key(|(flight, _)| is_heartbeat(&flight.body));
+        let bundle = |it: &Packet| (it.from, it.to, shape::of(&it.body).class);
         let mut bundles: LiteMap<_, usize> = LiteMap::new();
         let is_crowded = flights.len() > DRAWN;
         for (flight, _) in flights.iter().filter(|_| is_crowded) {
@@ -76,7 +76,7 @@ impl Model {
                     space.is_free(here, size).then_some(here)
                 }
             };
-            let (id, shape) = (flight.id, shape::of(&flight.cargo));
+            let (id, shape) = (flight.id, shape::of(&flight.body));
             let label = has_labels.then(|| label::of(self, flight)).flatten();
             let labelled = label.and_then(|(text, term)| {
                 let size = pill(&text, growth);
@@ -144,7 +144,7 @@ impl Model {
                 return None;
             };
             let card = layout.cards[guests.iter().position(|it| it.id == id)?];
-            let is_watch = matches!(flight.cargo, PacketBody::Watch { .. });
+            let is_watch = matches!(flight.body, PacketBody::Watch { .. });
             let [znode, .., card] = layout.thread(&self.znode_of(flight)?, card, is_watch);
             Some(if flight.from == End::Client(id) {
                 straight(card, znode)
@@ -156,7 +156,7 @@ impl Model {
 
     /// The znode that a message between a client and its node is about.
     fn znode_of(&self, flight: &Packet) -> Option<String> {
-        if let PacketBody::Watch { event, .. } = &flight.cargo {
+        if let PacketBody::Watch { event, .. } = &flight.body {
             return Some(event.path.clone());
         }
         let op = match label::request_of(self, flight)? {

@@ -139,7 +139,7 @@ impl Model {
             };
         }
         let sequel = match last.kind {
-            MoveKind::Repair => self.fate_of_writes(last, leader),
+            MoveKind::Repair => self.outcome_of_writes(last, leader),
             MoveKind::Cut | MoveKind::Split => self.cut_off_from(leader, won),
             _ => None,
         };
@@ -217,7 +217,7 @@ impl Model {
         let text = if last.kind == MoveKind::Repair && self.returned(last, leader).contains(&node) {
             self.line("news-back-with-term", node)
         } else {
-            self.deed(last)
+            self.action(last)
         };
         let terms = args![node, term = term_of(node)?, own = term_of(leader)?];
         Some(Narration::new(text, self.words.with("news-higher-term", &terms)).step())
@@ -241,12 +241,12 @@ impl Model {
         let detail = meaning.unwrap_or_else(|| self.reach_of(leader));
         Narration {
             is_step: is_handing_over,
-            ..Narration::new(self.deed(last), detail)
+            ..Narration::new(self.action(last), detail)
         }
     }
 
     /// What the visitor did.
-    fn deed(&self, last: &LastMove) -> String {
+    fn action(&self, last: &LastMove) -> String {
         let own = match last.kind {
             MoveKind::Write => self.sending(last),
             MoveKind::Cut | MoveKind::Split => self.cut_links(last),

@@ -141,7 +141,7 @@ pub(super) fn is_about_votes(flight: &Packet) -> bool {
 
 fn between_nodes(flight: &Packet) -> Option<(NodeId, NodeId, &Raft)> {
     if let (End::Node(from), End::Node(to)) = (flight.from, flight.to)
-        && let PacketBody::Peer(message) = &flight.cargo
+        && let PacketBody::Peer(message) = &flight.body
         && let PeerMessage::Raft(message) = &**message
     {
         return Some((from, to, message));

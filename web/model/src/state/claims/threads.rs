@@ -93,7 +93,7 @@ impl Model {
             .chain(readers.map(|it| it.path));
         for path in watches.filter(|_| is_connected).take(THREADS) {
             let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
-            let rings = incoming.any(|it| match &it.cargo {
+            let rings = incoming.any(|it| match &it.body {
                 PacketBody::Watch { event, .. } => {
                     event.path == path || queue_of_new_entry(event) == Some(path)
                 }

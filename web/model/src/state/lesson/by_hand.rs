@@ -201,7 +201,7 @@ fn succeed(model: &mut Model, key: &str, step: usize, pace: (f64, bool)) -> Opti
 }
 
 /// The last events, for a task that fails.
-fn told(model: &Model) -> String {
+fn narration(model: &Model) -> String {
     let journal = model.run.journal();
     let last = &journal[journal.len().saturating_sub(40)..];
     let lines = last.iter().filter_map(|event| describe(&event.what, false));
@@ -237,7 +237,7 @@ fn every_task_can_be_done_by_hand_at_any_pace() {
                 match succeed(&mut model, &key, step, pace) {
                     Some(waited) if longest.0 < waited => longest = (waited, text),
                     Some(_) => {}
-                    None => wrong.push(format!("{text} {}", told(&model))),
+                    None => wrong.push(format!("{text} {}", narration(&model))),
                 }
             }
             model.update(Learn::Step(step + 1));

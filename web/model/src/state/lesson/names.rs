@@ -26,7 +26,7 @@ impl Model {
     /// The arguments of a step's texts at this moment. Roles mean what they mean in a script, so a button names the very
     /// node or client that it acts on.
     pub(super) fn names(&self, step: &Step) -> Vec<(&'static str, String)> {
-        let path = step.deeds.iter().find_map(|order| match order {
+        let path = step.actions.iter().find_map(|order| match order {
             Order::Do(line) => line.split(' ').find(|word| word.starts_with('/')),
             _ => None,
         });

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::request::Request;
-use otterkeeper_sim::scenario::{Order, PATIENCE, Progress};
+use otterkeeper_sim::scenario::{Order, Progress, WAIT_LIMIT};
 use otterkeeper_sim::sim::{SimAction, SimEvent};
 
 use super::names::target;
@@ -21,7 +21,7 @@ const GRACE: Span = Span::from_ms(5_000);
 
 /// How far the deeds of a step have come.
 #[derive(Default)]
-pub(super) struct Deeds {
+pub(super) struct Actions {
     /// For each deed that is done, the event at which it was.
     pub(super) done: Vec<u64>,
     /// How many deeds are to be done before time stops.
@@ -47,7 +47,7 @@ enum Wait {
     Condition(Progress, Span),
 }
 
-impl Deeds {
+impl Actions {
     /// No deeds, and nothing in this run counts as one.
     pub(super) fn after(run: &Run) -> Self {
         Self {
@@ -113,8 +113,8 @@ impl Deeds {
 impl LessonProgress {
     /// The next line that intervenes, with its place among the deeds.
     fn next_line(&self) -> Option<(usize, String)> {
-        let deeds = self.current().deeds.iter().enumerate();
-        let mut left = deeds.skip(self.deeds.done.len());
+        let actions = self.current().actions.iter().enumerate();
+        let mut left = actions.skip(self.actions.done.len());
         left.find_map(|(place, order)| match order {
             Order::Do(line) => Some((place, line.clone())),
             _ => None,
@@ -126,7 +126,7 @@ impl Model {
     /// Starts what is left of the present screen's task.
     pub(super) fn start_task(&mut self) {
         if let Some(progress) = &mut self.course.lesson {
-            progress.deeds.goal = progress.screen().deeds.end;
+            progress.actions.goal = progress.screen().actions.end;
             self.playback.playing |= progress.phase() == Phase::Running;
         }
     }
@@ -134,7 +134,7 @@ impl Model {
     /// Lets time run on for a while if the deeds were not enough for the step's checks.
     pub(super) fn await_checks(&mut self) {
         let now = self.run.now();
-        let Some(LessonProgress { deeds, .. }) = self
+        let Some(LessonProgress { actions, .. }) = self
             .course
             .lesson
             .as_mut()
@@ -142,9 +142,9 @@ impl Model {
         else {
             return;
         };
-        match deeds.deadline {
-            None => (deeds.deadline, self.playback.playing) = (Some(now + GRACE), true),
-            Some(deadline) => deeds.gave_up |= deadline <= now,
+        match actions.deadline {
+            None => (actions.deadline, self.playback.playing) = (Some(now + GRACE), true),
+            Some(deadline) => actions.gave_up |= deadline <= now,
         }
     }
 
@@ -155,29 +155,29 @@ impl Model {
             return;
         };
         let all = self.run.interventions();
-        let new = all.get(progress.deeds.known..).unwrap_or_default();
+        let new = all.get(progress.actions.known..).unwrap_or_default();
         if all.last().is_none_or(|last| last.time < self.sim().now()) {
             // The order matters once time has passed.
-            progress.deeds.spare.clear();
+            progress.actions.spare.clear();
         }
         progress
-            .deeds
+            .actions
             .spare
             .extend(new.iter().map(|one| one.intervention.clone()));
-        progress.deeds.known = all.len();
+        progress.actions.known = all.len();
         let mut only_waits = false;
         while let Some((place, line)) = progress.next_line() {
             // The deed itself can change what its line means, as with `kill leader`.
-            let is_made = progress.deeds.take_expected(&line);
+            let is_made = progress.actions.take_expected(&line);
             if is_made {
-                progress.deeds.done.resize(place + 1, self.run.events());
-                progress.deeds.wait = None;
-                progress.turn_to_deed(place);
-                let end = progress.screen().deeds.end;
+                progress.actions.done.resize(place + 1, self.run.events());
+                progress.actions.wait = None;
+                progress.turn_to_action(place);
+                let end = progress.screen().actions.end;
                 only_waits = progress.next_line().is_none_or(|(next, _)| next >= end);
             }
             let expected = progress.next_line().map(|(_, line)| self.meant(&line));
-            (progress.deeds.expected, progress.deeds.leader) =
+            (progress.actions.expected, progress.actions.leader) =
                 (expected.unwrap_or_default(), self.leader());
             if !is_made || only_waits {
                 break;
@@ -195,13 +195,13 @@ impl Model {
         let progress = self.course.lesson.as_ref()?;
         let left = progress
             .current()
-            .deeds
-            .get(progress.deeds.done.len()..progress.screen().deeds.end)?;
+            .actions
+            .get(progress.actions.done.len()..progress.screen().actions.end)?;
         let lines = left.iter().filter_map(|order| match order {
             Order::Do(line) => self.meant(line).pop(),
             _ => None,
         });
-        lines.filter(|it| !progress.deeds.spare.contains(it)).find(|it| {
+        lines.filter(|it| !progress.actions.spare.contains(it)).find(|it| {
             matches!(it, SimAction::Client { request: Request::Write(op), .. } if op.path() == OTTER)
         })
     }
@@ -214,21 +214,21 @@ impl Model {
             let Some(progress) = self.course.lesson.as_mut().filter(|one| one.is_showing()) else {
                 return false;
             };
-            if progress.deeds.wait.is_some() {
+            if progress.actions.wait.is_some() {
                 return true;
             }
-            match progress.current().deeds[progress.deeds.done.len()].clone() {
-                Order::Run(time) => progress.deeds.wait = Some(Wait::Time(now + time)),
+            match progress.current().actions[progress.actions.done.len()].clone() {
+                Order::Run(time) => progress.actions.wait = Some(Wait::Time(now + time)),
                 Order::Until(condition) => {
                     let mut condition = conditions([condition.as_str()]);
                     let new = self.run.journal_after(progress.since).iter();
                     new.for_each(|event| condition.count(event));
-                    let limit = now + PATIENCE;
-                    progress.deeds.wait = Some(Wait::Condition(condition, limit));
+                    let limit = now + WAIT_LIMIT;
+                    progress.actions.wait = Some(Wait::Condition(condition, limit));
                 }
                 Order::Do(line) => {
                     self.run_script_line(&line);
-                    self.end_deed();
+                    self.end_action();
                 }
             }
         }
@@ -237,49 +237,49 @@ impl Model {
     /// Whether the present deed need not wait any longer. If so, it is done.
     pub(crate) fn is_reached(&mut self, new: &[Rc<SimEvent>]) -> bool {
         let now = self.run.now();
-        let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson else {
+        let Some(LessonProgress { actions, .. }) = &mut self.course.lesson else {
             return true;
         };
-        let reached = match &mut deeds.wait {
+        let reached = match &mut actions.wait {
             None => return true,
             Some(Wait::Time(until)) => self.run.has_reached(*until),
             Some(Wait::Condition(condition, limit)) => {
                 new.iter().for_each(|event| condition.count(event));
-                deeds.gave_up |= *limit <= now;
+                actions.gave_up |= *limit <= now;
                 *limit <= now || condition.is_done(&self.run.sim)
             }
         };
         if reached {
-            self.end_deed();
+            self.end_action();
         }
         reached
     }
 
     /// Notes that the next deed is done. After the last one of a task, time stops for the reader.
-    fn end_deed(&mut self) {
-        let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson else {
+    fn end_action(&mut self) {
+        let Some(LessonProgress { actions, .. }) = &mut self.course.lesson else {
             return;
         };
-        deeds.done.push(self.run.events());
-        (deeds.wait, deeds.known) = (None, self.run.interventions().len());
-        if !deeds.are_under_way() {
+        actions.done.push(self.run.events());
+        (actions.wait, actions.known) = (None, self.run.interventions().len());
+        if !actions.are_under_way() {
             self.playback.playing = self.course.plays_on;
         }
     }
 
     /// Carries out the step's deeds at once, until `count` of them are done.
-    pub(super) fn skip_deeds(&mut self, count: usize) {
+    pub(super) fn skip_actions(&mut self, count: usize) {
         let Some(mut progress) = self.course.lesson.take() else {
             return;
         };
         let skipped = progress
             .current()
-            .deeds
-            .get(progress.deeds.done.len()..count);
+            .actions
+            .get(progress.actions.done.len()..count);
         self.do_at_once(skipped.unwrap_or_default(), progress.since);
         self.run.take_lost();
-        progress.deeds = Deeds::after(&self.run);
-        progress.deeds.done.resize(count, self.run.events());
+        progress.actions = Actions::after(&self.run);
+        progress.actions.done.resize(count, self.run.events());
         self.course.lesson = Some(progress);
     }
 
@@ -295,7 +295,7 @@ impl Model {
                 }
                 Order::Until(condition) => {
                     let mut condition = conditions([condition.as_str()]);
-                    let limit = self.run.now() + PATIENCE;
+                    let limit = self.run.now() + WAIT_LIMIT;
                     let mut read = since;
                     for _ in 0..ORDER_EVENTS {
                         let new = self.run.journal_after(read).iter();

@@ -39,17 +39,17 @@ pub struct Chronicle {
 }
 
 impl Chronicle {
-    pub fn done(&mut self, deed: ObservedAction, at: u64) {
+    pub fn done(&mut self, action: ObservedAction, at: u64) {
         let leader = self.elections.last().map(|election| election.winner);
-        match deed {
+        match action {
             ObservedAction::Killed(id) | ObservedAction::Froze(id) if Some(id) != leader => {}
             ObservedAction::Healed => self.cause = None,
-            _ => self.cause = Some((deed, at)),
+            _ => self.cause = Some((action, at)),
         }
-        self.was_cut |= deed == ObservedAction::Cut;
-        self.last = Some(deed);
-        if deed != ObservedAction::Healed {
-            self.fault = Some((deed, at));
+        self.was_cut |= action == ObservedAction::Cut;
+        self.last = Some(action);
+        if action != ObservedAction::Healed {
+            self.fault = Some((action, at));
         }
     }
 

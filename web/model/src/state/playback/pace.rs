@@ -102,22 +102,22 @@ impl Model {
         let is_loaded = 0 < self.sliders.2;
         // On the sandbox's short links, a message needs half the speed to be seen for as long.
         let short = i32::from(self.run.lesson.is_none());
-        let of_flight = |flight: &Packet| match &flight.cargo {
-            cargo @ PacketBody::Peer(_)
-                if is_heartbeat(cargo) && self.shows_heartbeats() && !self.awaits_session() =>
+        let of_flight = |flight: &Packet| match &flight.body {
+            body @ PacketBody::Peer(_)
+                if is_heartbeat(body) && self.shows_heartbeats() && !self.awaits_session() =>
             {
                 Some(TIMERS - short)
             }
-            cargo if is_heartbeat(cargo) => None,
-            cargo if skips_pre_votes && shape::of(cargo).class.starts_with("vote pre") => None,
+            body if is_heartbeat(body) => None,
+            body if skips_pre_votes && shape::of(body).class.starts_with("vote pre") => None,
             PacketBody::Peer(_) if self.shows_tree() => Some(BACKSTAGE),
-            PacketBody::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
+            PacketBody::Peer(_) if shape::of(&flight.body).class.starts_with("vote") => {
                 // Only a lesson has the visitor follow each vote.
                 let haste = i32::from(self.course.lesson.is_none());
                 can_elect.then(|| VOTES + haste - short + self.lost_rounds())
             }
             _ if is_loaded => Some(TIMERS),
-            cargo if label::of(self, flight).is_some() => Some(match cargo {
+            body if label::of(self, flight).is_some() => Some(match body {
                 PacketBody::Peer(_) => VALUES - short,
                 PacketBody::Watch { .. } => CLIENTS - 1,
                 // A recipe makes many calls, and their replies matter least.

@@ -170,9 +170,8 @@ impl Model {
                 Until::Watch => self.watches_fired() > before.2,
                 Until::Violation => sim.counterexamples().len() > before.3,
                 Until::Sent(kind) => {
-                    let fits = |flight: &&Packet| {
-                        last < Some(flight.id) && kind_key(&flight.cargo) == kind
-                    };
+                    let fits =
+                        |flight: &&Packet| last < Some(flight.id) && kind_key(&flight.body) == kind;
                     sent = sim.packets().find(fits).map(|flight| flight.id);
                     sent.is_some()
                 }

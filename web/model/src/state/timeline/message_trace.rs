@@ -54,9 +54,9 @@ impl MessageTrace {
             ended: flight.arrives,
             lost: false,
             per_mille: 1_000,
-            heartbeat: is_heartbeat(&flight.cargo),
-            class: shape::of(&flight.cargo).class,
-            kind: kind::kind_key(&flight.cargo),
+            heartbeat: is_heartbeat(&flight.body),
+            class: shape::of(&flight.body).class,
+            kind: kind::kind_key(&flight.body),
         }
     }
 }
@@ -68,14 +68,14 @@ pub fn ended(event: &SimEvent) -> Option<(Packet, Option<u32>)> {
         from,
         to,
         sent,
-        cargo,
+        body,
     }
     | EventDetail::Lost {
         flight,
         from,
         to,
         sent,
-        cargo,
+        body,
         ..
     }) = &event.what
     else {
@@ -85,6 +85,6 @@ pub fn ended(event: &SimEvent) -> Option<(Packet, Option<u32>)> {
         EventDetail::Lost { at_per_mille, .. } => Some(at_per_mille),
         _ => None,
     };
-    let packet = Packet::new(*flight, *from, *to, *sent, event.time, cargo.clone());
+    let packet = Packet::new(*flight, *from, *to, *sent, event.time, body.clone());
     Some((packet, lost))
 }

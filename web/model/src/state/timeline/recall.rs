@@ -104,7 +104,7 @@ mod tests {
             model.update(Travel::ToFlight(trace.flight, Span(middle)));
             if let Some(flight) = model.message() {
                 assert_eq!((flight.from, flight.to), (past.from, past.to));
-                assert_eq!((flight.sent, &flight.cargo), (past.sent, &past.cargo));
+                assert_eq!((flight.sent, &flight.body), (past.sent, &past.body));
                 seen += 1;
             }
             model.seek(Span::from_ms(2_500));

@@ -68,7 +68,6 @@ pub fn weight(what: &EventDetail) -> u8 {
             SimAction::DropFlight(_) => 0,
             _ => 2,
         },
-        _ => 0,
     }
 }
 
@@ -98,10 +97,10 @@ pub fn new_role(what: &EventDetail) -> Option<(NodeId, Role, Term)> {
 }
 
 /// Whether a message only shows that its sender or a session is alive.
-pub fn is_heartbeat(cargo: &PacketBody) -> bool {
+pub fn is_heartbeat(body: &PacketBody) -> bool {
     use otterkeeper_sim::raft::message::Message as Raft;
     use otterkeeper_sim::wire::message::PeerMessage;
-    match cargo {
+    match body {
         PacketBody::Peer(message) => {
             matches!(
                 &**message,

@@ -93,7 +93,7 @@ impl Model {
 
     /// The message that arrives after the selected one, or before it. The first follows the last.
     pub(crate) fn next_message(&self, forward: bool) -> Option<FlightId> {
-        let shown = |flight: &&Packet| !self.ui.heartbeats_hidden || !is_heartbeat(&flight.cargo);
+        let shown = |flight: &&Packet| !self.ui.heartbeats_hidden || !is_heartbeat(&flight.body);
         let flights = self.cluster().packets().filter(shown);
         let mut ids: Vec<_> = flights.map(|flight| (flight.arrives, flight.id)).collect();
         ids.sort_unstable();

@@ -108,8 +108,8 @@ impl Truth<'_> {
                 to: Some(other),
             })
         } else {
-            let mut deeds = deeds(node).into_iter();
-            let (_, action) = deeds.find(|(words, _)| says(words))?;
+            let mut actions = actions(node).into_iter();
+            let (_, action) = actions.find(|(words, _)| says(words))?;
             let mut moment = sim.actions().filter(|one| one.event >= self.move_began());
             moment.any(|one| one.intervention == action)
         })
@@ -220,7 +220,7 @@ impl Truth<'_> {
 }
 
 /// The words for what a visitor can do to a node.
-fn deeds(node: NodeId) -> [(&'static str, SimAction); 12] {
+fn actions(node: NodeId) -> [(&'static str, SimAction); 12] {
     [
         ("was killed", SimAction::Kill(node)),
         ("was unplugged", SimAction::Unplug(node)),

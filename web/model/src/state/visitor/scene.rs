@@ -16,7 +16,7 @@ impl Truth<'_> {
         let id = named(words[0]);
         let view = sim.clients().find(|view| Some(view.id) == id);
         let held = |kind| {
-            let mut recipes = sim.standings(view?.id);
+            let mut recipes = sim.statuses(view?.id);
             recipes.find_map(|recipe| match recipe.2 {
                 RecipeStatus::Holding { token } if recipe.0 == kind => Some(token),
                 _ => None,

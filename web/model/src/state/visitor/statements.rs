@@ -38,8 +38,12 @@ fn picture(model: &Model) -> Vec<String> {
                 Cell::Entry(..) if table.columns.get(place).is_some_and(|it| !it.is_labelled) => {
                     continue;
                 }
-                Cell::Entry(_, label, fate) => {
-                    format!("log {} {} {fate:?}", row.node, crate::command::short(label))
+                Cell::Entry(_, label, status) => {
+                    format!(
+                        "log {} {} {status:?}",
+                        row.node,
+                        crate::command::short(label)
+                    )
                 }
                 _ => format!("log {} {cell:?}", row.node),
             });

@@ -9,7 +9,7 @@ use otterkeeper_sim::request::{Error, Op, Request};
 use otterkeeper_sim::scenario::holds;
 use otterkeeper_sim::sim::{Call, CallEnd, Sim, SimAction};
 
-use crate::state::{Cell, Column, Fate, LogRow, Model, Outcome, Tie};
+use crate::state::{Cell, Column, EntryStatus, LogRow, Model, Outcome, Tie};
 
 pub(super) struct Truth<'a> {
     pub(super) model: &'a Model,
@@ -191,7 +191,7 @@ impl<'a> Truth<'a> {
         );
         let changed = znode.map_or(Index(0), |it| it.stat().mzxid);
         for cell in &row.cells {
-            let Cell::Entry(id, label, fate) = cell else {
+            let Cell::Entry(id, label, status) = cell else {
                 continue;
             };
             let entry = self
@@ -202,26 +202,26 @@ impl<'a> Truth<'a> {
             let value = label.split_once("/otter ").map(|(_, value)| value);
             let is_there = entry.is_some_and(|it| value.is_none_or(|value| carries(&it, value)));
             self.check(
-                is_there != (*fate == Fate::Discarded),
+                is_there != (*status == EntryStatus::Discarded),
                 "a log has another entry",
                 cell,
             );
-            match fate {
-                Fate::Committed | Fate::Failed => {
+            match status {
+                EntryStatus::Committed | EntryStatus::Failed => {
                     self.check(self.is_committed(*id), "an entry is not committed", cell);
                 }
-                Fate::Open | Fate::Unsynced => {
+                EntryStatus::Open | EntryStatus::Unsynced => {
                     let is_open = node.is_none_or(|it| it.commit() < id.index);
                     self.check(is_open, "an entry is committed", cell);
                 }
-                Fate::Discarded => continue,
+                EntryStatus::Discarded => continue,
             }
             // The otter holds the value of the last applied write that took effect.
             if value.is_some()
                 && id.index >= changed
                 && node.is_some_and(|it| it.applied() >= id.index)
             {
-                let is_true = (*fate == Fate::Failed) == (id.index > changed);
+                let is_true = (*status == EntryStatus::Failed) == (id.index > changed);
                 self.check(is_true, "a log contradicts its otter", (cell, &held));
             }
         }
@@ -308,7 +308,7 @@ impl<'a> Truth<'a> {
             let (card, view) = (model.card(*guest), client(guest.id));
             let shown = (&card.title, &card.doing, &card.session);
             let has = |wanted| {
-                let mut all = sim.standings(guest.id);
+                let mut all = sim.statuses(guest.id);
                 all.any(|(kind, _, it)| {
                     kind == wanted && matches!(it, RecipeStatus::Holding { .. })
                 })
@@ -350,7 +350,7 @@ impl<'a> Truth<'a> {
                 Tie::Watches | Tie::Rings => {
                     client(thread.client).is_some()
                         && (sim.watches(thread.client).any(|it| it.0 == thread.path)
-                            || sim.standings(thread.client).any(|it| {
+                            || sim.statuses(thread.client).any(|it| {
                                 matches!(it.0, RecipeKind::Reader | RecipeKind::Consumer)
                                     && it.1 == thread.path
                             }))

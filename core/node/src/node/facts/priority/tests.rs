@@ -41,8 +41,8 @@ fn seconds_to_lead(cluster: &mut TestCluster, limit: u64) -> Option<u64> {
 }
 
 fn transfer(cluster: &mut TestCluster, from: usize, to: NodeId) {
-    let wish = Admin::Transfer { to: Some(to) };
-    cluster.tell(from, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::Transfer { to: Some(to) };
+    cluster.tell(from, NodeInput::admin(1, request));
     cluster.pass(10);
 }
 

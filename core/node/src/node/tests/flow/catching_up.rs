@@ -126,14 +126,14 @@ fn a_joining_member_takes_no_snapshot_before_it_knows_the_members() {
     let commit = leader.commit();
 
     trio.configs[FAR] = NodeConfig::new(NodeId(3), Vec::new()).for_server();
-    trio.stores[FAR] = MemoryStore::new();
+    trio.stores[FAR] = MemoryStore::default();
     trio.restart(FAR);
     trio.tell(FAR, from(LEADER, append));
     trio.unsynced[FAR] = None;
     (0..3).for_each(|_| trio.step(FAR));
     assert_eq!(trio.nodes[FAR].view().applied(), commit);
-    let wish = Admin::TakeSnapshot;
-    trio.tell(FAR, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::TakeSnapshot;
+    trio.tell(FAR, NodeInput::admin(1, request));
     (0..10).for_each(|_| trio.step(FAR));
     assert_eq!(trio.nodes[FAR].view().snapshot(), None);
 }

@@ -68,8 +68,8 @@ fn a_leader_that_cannot_propose_yet_sets_no_timer_for_cleaning() {
     trio.ask(write("create -c /container"));
     trio.pass(20);
     let to = Some(NodeId(3));
-    let wish = Admin::Transfer { to };
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::Transfer { to };
+    trio.tell(LEADER, NodeInput::admin(1, request));
     for _ in 0..20 {
         trio.syncs = !trio.nodes[FAR].replica.raft.is_leader();
         trio.pass(1);

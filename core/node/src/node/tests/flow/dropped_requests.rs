@@ -9,11 +9,11 @@ const TAG: u64 = 7;
 
 fn removal() -> NodeInput {
     let (joining, leaving) = (Vec::new(), vec![NodeId(1)]);
-    let wish = Admin::Reconfigure(Reconfigure {
+    let request = Admin::Reconfigure(Reconfigure {
         version: None,
         change: Change::Incremental { joining, leaving },
     });
-    NodeInput::Admin { tag: TAG, wish }
+    NodeInput::admin(TAG, request)
 }
 
 fn end_of_session(trio: &Trio) -> NodeInput {
@@ -36,8 +36,8 @@ fn holding(mut trio: Trio, request: NodeInput) -> Trio {
 
 fn change_leader(trio: &mut Trio) {
     let to = Some(NodeId(3));
-    let wish = Admin::Transfer { to };
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::Transfer { to };
+    trio.tell(LEADER, NodeInput::admin(1, request));
     trio.pass(50);
     assert_eq!(trio.nodes[FOLLOWER].view().leader(), to);
 }

@@ -45,13 +45,7 @@ fn an_absent_member_needs_a_snapshot_only_if_that_is_smaller_than_the_log() {
         let mut trio = large();
         trio.ask(write("create /b"));
         for (tag, member) in [(1, LEADER), (2, FAR)] {
-            trio.tell(
-                member,
-                NodeInput::Admin {
-                    tag,
-                    wish: Admin::TakeSnapshot,
-                },
-            );
+            trio.tell(member, NodeInput::admin(tag, Admin::TakeSnapshot));
         }
         trio.pass(100);
         trio.lose_far_member();

@@ -33,8 +33,8 @@ fn moving(far_delay_ms: Option<u64>) -> Trio {
     }];
     let (version, leaving) = (None, Vec::new());
     let change = Change::Incremental { joining, leaving };
-    let wish = Admin::Reconfigure(Reconfigure { version, change });
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::Reconfigure(Reconfigure { version, change });
+    trio.tell(LEADER, NodeInput::admin(1, request));
     let is_pending = |_| {
         trio.pass(1);
         let view = trio.nodes[LEADER].view();

@@ -147,10 +147,10 @@ fn a_corrupt_snapshot_is_rejected_until_a_sound_leader_sends_one() {
     trio.pass(1_000);
     let rejected = |trio: &Trio| trio.nodes[FAR].view().snapshot_health().rejected;
     assert_eq!(rejected(&trio), Some((NodeId(1), Index(trio.last(LEADER)))));
-    let wish = Admin::Transfer {
+    let request = Admin::Transfer {
         to: Some(NodeId(2)),
     };
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    trio.tell(LEADER, NodeInput::admin(1, request));
     trio.pass(3_000);
     assert_eq!(trio.last(FAR), trio.last(LEADER));
     assert!(trio.nodes[FAR].replica.machine.is_digest_right());

@@ -77,8 +77,8 @@ fn a_member_that_is_down_delays_nothing_and_rises_later() {
 #[test]
 fn a_lost_proposal_is_made_again_in_the_next_term() {
     let mut cluster = TestCluster::on_old_data(1, 3, |_| {});
-    let (tag, wish) = (0, Admin::Campaign);
-    cluster.tell(LEADER, NodeInput::Admin { tag, wish });
+    let (tag, request) = (0, Admin::Campaign);
+    cluster.tell(LEADER, NodeInput::admin(tag, request));
     cluster.run_until(|cluster| raises(cluster, LEADER) == 1);
     for member in [FOLLOWER, FAR] {
         cluster.inboxes[member].clear();
@@ -103,7 +103,7 @@ fn a_pending_change_delays_nothing_and_becomes_a_lasting_one() {
 #[test]
 fn a_new_cluster_starts_at_the_oldest_level_without_a_raise() {
     for input in [None, Some(NodeInput::FoundingLevel(1))] {
-        let mut cluster = TestCluster::on_stores(vec![MemoryStore::new()], |_| {});
+        let mut cluster = TestCluster::on_stores(vec![MemoryStore::default()], |_| {});
         cluster.inboxes[0] = input.into_iter().map(|input| (START, input)).collect();
         cluster.pass(2_000);
         assert_eq!(levels(&cluster), [OLDEST_LEVEL]);
@@ -170,7 +170,7 @@ fn a_read_only_session_needs_no_leases() {
 #[test]
 fn a_client_that_connected_before_the_level_was_known_gets_no_session() {
     let keep = |config: &mut NodeConfig| config.planted = Some(Flaw::OldLevelKept);
-    let mut cluster = TestCluster::on_stores(vec![MemoryStore::new()], keep);
+    let mut cluster = TestCluster::on_stores(vec![MemoryStore::default()], keep);
     dial(&mut cluster, 0, new_session(4_000));
     cluster.nodes[0].levels.founding = 1;
     cluster.inboxes[0].pop_front();

@@ -8,8 +8,8 @@ use crate::request::Reconfig;
 pub(super) fn request(trio: &mut Trio, joining: Vec<Member>, leaving: &[u64]) {
     let (version, leaving) = (None, leaving.iter().copied().map(NodeId).collect());
     let change = Change::Incremental { joining, leaving };
-    let wish = Admin::Reconfigure(Reconfigure { version, change });
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::Reconfigure(Reconfigure { version, change });
+    trio.tell(LEADER, NodeInput::admin(1, request));
     trio.pass(100);
 }
 
@@ -18,13 +18,13 @@ fn voters(trio: &Trio) -> Vec<u64> {
     view.configuration().voters().map(|id| id.0).collect()
 }
 
-pub(super) fn server(id: u64, standing: MemberRole) -> Member {
+pub(super) fn server(id: u64, role: MemberRole) -> Member {
     Member {
         id: NodeId(id),
         replica: ReplicaId(id.into()),
         address: String::new(),
         clients: String::new(),
-        standing,
+        role,
     }
 }
 
@@ -44,10 +44,10 @@ fn a_leftover_removal_waits_for_its_majority_under_any_leader() {
     request(&mut trio, Vec::new(), &[4]);
     assert_eq!(trio.nodes[LEADER].view().awaited_voters(), [NodeId(3)]);
 
-    let wish = Admin::Transfer {
+    let request = Admin::Transfer {
         to: Some(NodeId(2)),
     };
-    trio.tell(LEADER, NodeInput::Admin { tag: 2, wish });
+    trio.tell(LEADER, NodeInput::admin(2, request));
     trio.pass(2_000);
     assert_eq!(trio.nodes[FOLLOWER].view().awaited_voters(), [NodeId(3)]);
     trio.set(1);
@@ -143,8 +143,8 @@ fn replacing(leaving: [u64; 3], down: &[usize]) -> TestCluster {
     for (member, leaving) in [demotion, (sixth, leaving.map(NodeId).into())] {
         let (version, joining) = (None, vec![member]);
         let change = Change::Incremental { joining, leaving };
-        let wish = Admin::Reconfigure(Reconfigure { version, change });
-        cluster.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+        let request = Admin::Reconfigure(Reconfigure { version, change });
+        cluster.tell(LEADER, NodeInput::admin(1, request));
         cluster.pass(100);
     }
     for id in down {

@@ -5,10 +5,10 @@ use super::*;
 /// Asks for a transfer to the far member, and waits until it has timed out.
 fn time_out(trio: &mut Trio) {
     trio.done.clear();
-    let wish = Admin::Transfer {
+    let request = Admin::Transfer {
         to: Some(NodeId(3)),
     };
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    trio.tell(LEADER, NodeInput::admin(1, request));
     trio.pass(420);
 }
 
@@ -42,8 +42,8 @@ fn the_nearest_of_equal_successors_is_chosen() {
     trio.delay_ms[FAR] = Some(45);
     trio.pass(95);
     trio.delay_ms[FAR] = Some(0);
-    let wish = Admin::Transfer { to: None };
-    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    let request = Admin::Transfer { to: None };
+    trio.tell(LEADER, NodeInput::admin(1, request));
     trio.pass(300);
     assert_eq!(trio.nodes[LEADER].view().leader(), Some(NodeId(3)));
 }

@@ -14,7 +14,7 @@ fn voter(id: u64) -> Member {
         replica: ReplicaId(id.into()),
         address: String::new(),
         clients: String::new(),
-        standing: MemberRole::Voter,
+        role: MemberRole::Voter,
     }
 }
 

@@ -191,7 +191,7 @@ fn command(log: &mut Log, event: Event) -> LogCommand {
                 replica: ReplicaId(replica),
                 address: String::new(),
                 clients: String::new(),
-                standing: MemberRole::Voter,
+                role: MemberRole::Voter,
             };
             let request = Reconfigure {
                 version: None,

@@ -41,7 +41,7 @@ fn a_changed_entry_is_read_again_and_a_deleted_one_is_skipped() {
         let out = refuse(&mut moving(), DELETE_ENTRY, error);
         let path = join("/q/failed/entries", next);
         assert_eq!(out.requests, [read(ReadKind::Data, path, false)]);
-        assert_eq!(out.told, []);
+        assert_eq!(out.events, []);
     }
 }
 
@@ -50,7 +50,10 @@ fn nothing_more_is_moved_once_the_failed_queue_was_replaced() {
     let mut retry = moving();
     let out = refuse(&mut retry, CHECK_MARKER, Error::NoNode);
     assert_eq!(out.requests, []);
-    assert_eq!(out.told, [RetryEvent::Failed(Error::NoNode, retry.marker)]);
+    assert_eq!(
+        out.events,
+        [RetryEvent::Failed(Error::NoNode, retry.marker)]
+    );
 }
 
 #[test]
@@ -59,5 +62,5 @@ fn a_move_without_a_reply_is_reported_and_not_repeated() {
     moving().answered(&Outcome::Unknown, &mut out);
     assert_eq!(out.requests, []);
     let unknown = RetryEvent::Failed(Error::OutcomeUnknown, "/q/entries".into());
-    assert_eq!(out.told, [unknown]);
+    assert_eq!(out.events, [unknown]);
 }

@@ -95,8 +95,8 @@ impl World {
 
     /// Takes the events of a client's workers.
     pub(super) fn events(&mut self, client: usize) -> Vec<JobEvent> {
-        let told = self.clients[client].out.told.drain(..);
-        told.map(|(_, event)| event).collect()
+        let events = self.clients[client].out.events.drain(..);
+        events.map(|(_, event)| event).collect()
     }
 
     pub(super) fn children(&self, parent: &str) -> Vec<&str> {

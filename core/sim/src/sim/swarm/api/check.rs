@@ -351,10 +351,10 @@ impl Check {
                 };
                 is_last && mode.is_some() == step.tree.get(path).is_some()
             }
-            (Subject::Session(id), Ok(Response::Explained(Explained::Session { fate, .. }))) => {
+            (Subject::Session(id), Ok(Response::Explained(Explained::Session { status, .. }))) => {
                 let owned = step.tree.ephemerals(*id).count() as u32;
                 let expected = step.sessions.contains_key(id).then_some(owned);
-                match fate {
+                match status {
                     SessionStatus::Alive { ephemerals, .. } => expected == Some(*ephemerals),
                     _ => expected.is_none(),
                 }

@@ -57,7 +57,7 @@ fn members_of(configuration: &Configuration) -> Members {
     let members = configuration.members().iter().map(|member| {
         let known = Member {
             replica: member.replica,
-            votes: member.standing == MemberRole::Voter,
+            votes: member.role == MemberRole::Voter,
             has_address: !member.address.is_empty(),
         };
         (member.id, known)

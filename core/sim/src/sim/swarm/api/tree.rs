@@ -145,7 +145,6 @@ impl Tree {
                 }
                 Ok(Response::Children { names, stat })
             }
-            _ => Err(Error::Unimplemented),
         }
     }
 

@@ -209,7 +209,7 @@ impl FaultPhase<'_> {
         let late = Span::from_ms(self.rng.between(200, 2_000));
         let confirmation = |sim: &Sim| {
             let is_confirmation = |it: &&Packet| {
-                matches!(&it.cargo, PacketBody::Peer(message)
+                matches!(&it.body, PacketBody::Peer(message)
                     if matches!(**message, PeerMessage::Renewed { .. }))
             };
             let mut inbound = sim.packets().filter(|it| it.to == End::Node(node));

@@ -50,13 +50,13 @@ impl FaultPhase<'_> {
             if round > 0 && self.rng.chance(300) {
                 self.direct(|it| it.put(1));
             }
-            let wish = RecipeCommand::Put {
+            let command = RecipeCommand::Put {
                 path: JOBS.into(),
                 priority: 100,
                 value: format!("{round}"),
             };
             let client = EMPLOYER;
-            self.sim.intervene(&SimAction::Recipe { client, wish });
+            self.sim.intervene(&SimAction::Recipe { client, command });
             self.break_connection()?;
             self.pass(Span::from_ms(1_000))?;
             self.direct(finish);

@@ -20,7 +20,7 @@ impl World {
         (settled == node.configuration()).then_some(())?;
         let is_connected = &|id| self.network.is_linked(leader, id);
         let check = ChangeCheck { node, is_connected };
-        for voter in settled.members().iter().filter(|it| it.standing.votes()) {
+        for voter in settled.members().iter().filter(|it| it.role.votes()) {
             let left = Vec::from_iter(settled.voters().filter(|id| *id != voter.id));
             let reachable = left
                 .iter()
@@ -47,7 +47,7 @@ impl World {
 /// The changes that take a member's vote away.
 fn changes(voter: &Member) -> [(&'static str, Change); 2] {
     let learner = Member {
-        standing: MemberRole::Learner,
+        role: MemberRole::Learner,
         ..voter.clone()
     };
     let change = |joining, leaving| Change::Incremental { joining, leaving };

@@ -108,7 +108,7 @@ impl World {
             view.outage().is_none()
                 && views
                     .iter()
-                    .all(|it| it.member(id).map(|own| &own.standing) == self.wanted.get(&id))
+                    .all(|it| it.member(id).map(|own| &own.role) == self.wanted.get(&id))
         };
         self.server(id).cluster() == self.main
             && self.view(id).is_some_and(has_role)
@@ -279,7 +279,7 @@ impl World {
             replica: reply.replica.number(),
             address: address(id),
             clients: reply.clients,
-            standing: *self.wanted.get(&id)?,
+            role: *self.wanted.get(&id)?,
         };
         self.change(id, Some(member))
     }
@@ -312,7 +312,7 @@ impl World {
         match form(ChangeCheck { node, is_connected }) {
             Ok(request) => {
                 if let Change::Incremental { joining, leaving } = &request.change {
-                    let ids = Vec::from_iter(joining.iter().map(|it| (it.id, it.standing)));
+                    let ids = Vec::from_iter(joining.iter().map(|it| (it.id, it.role)));
                     let text = format!("is asked to add {ids:?} and remove {leaving:?}");
                     self.log(leader, &text);
                 }

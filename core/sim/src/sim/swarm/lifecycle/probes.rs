@@ -6,7 +6,7 @@ use alloc::{format, vec};
 use core::mem;
 
 use super::{Flow, Over, SERVERS, World};
-use crate::base::id::{ConnId, Index, NodeId, SessionId};
+use crate::base::id::{ConnId, Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::config::FEATURE_LEVEL;
 use crate::request::{Connect, CreateMode, Op, Reply, Request};
@@ -33,14 +33,7 @@ const WRITER: usize = 0;
 
 /// Opens a connection and a session.
 fn connect(sim: &mut Sim, id: NodeId) -> ConnId {
-    let connect = Connect {
-        session: SessionId(0),
-        password: [0; 16],
-        timeout_ms: 30_000,
-        last_zxid: Index(0),
-        read_only: false,
-        replaces: None,
-    };
+    let connect = Connect::new(30_000);
     let conn = sim.guest_connects(id);
     send(sim, id, conn, Request::Connect(connect));
     conn

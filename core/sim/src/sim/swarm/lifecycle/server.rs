@@ -205,9 +205,9 @@ impl World {
         self.carry_out(id);
     }
 
-    pub(super) fn admin(&mut self, id: NodeId, wish: Admin) {
+    pub(super) fn admin(&mut self, id: NodeId, request: Admin) {
         if let Some(sim) = self.sim_of(id) {
-            sim.admin(id, wish);
+            sim.admin(id, request);
         }
     }
 
@@ -300,7 +300,7 @@ impl World {
             replica: run.lifecycle.record().replica.number(),
             address: address(id),
             clients: String::new(),
-            standing: MemberRole::Voter,
+            role: MemberRole::Voter,
         };
         let (meta, state) = data
             .at_level(level)

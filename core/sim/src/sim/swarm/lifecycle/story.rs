@@ -172,23 +172,23 @@ impl World {
         } else {
             Fence::Closed
         };
-        let wish = self.pick(&[TakeOverRequest::Requested, TakeOverRequest::Ordered]);
+        let request = self.pick(&[TakeOverRequest::Requested, TakeOverRequest::Ordered]);
         for fence in [Fence::Open, self.pick(&[Fence::Leaky, end]), end] {
             self.zookeeper.as_mut().ok_or(Over)?.fence = fence;
             let until = self.now + self.span(1_000, 5_000);
             self.work_until(|world| {
-                world.tell(home, Input::TakeOverRequest(wish));
+                world.tell(home, Input::TakeOverRequest(request));
                 world.now > until
             })?;
         }
         self.wanted = all;
-        let wish = if end == Fence::Lost {
+        let request = if end == Fence::Lost {
             TakeOverRequest::Forced
         } else {
-            wish
+            request
         };
         self.work_until(|world| {
-            world.tell(home, Input::TakeOverRequest(wish));
+            world.tell(home, Input::TakeOverRequest(request));
             !world.writes.is_empty()
         })?;
         self.settle()?;

@@ -88,7 +88,7 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
         has_sasl,
     });
     let [home, other] = [SERVERS[0], SERVERS[1]];
-    for (needed, lacking, fence, wish, is_accepted) in [
+    for (needed, lacking, fence, request, is_accepted) in [
         (
             demand,
             home,
@@ -109,7 +109,7 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
             world.server_mut(home).command = mirror();
             world.work_for(Span::from_ms(10_000))?;
             world.zookeeper.as_mut().ok_or(Over)?.fence = fence;
-            world.tell(home, Input::TakeOverRequest(wish));
+            world.tell(home, Input::TakeOverRequest(request));
             world.work_for(Span::from_ms(5_000))?;
             let run = world.server(home).run.as_ref().ok_or(Over)?;
             let obstacles = &run.lifecycle.take_over().obstacles;
@@ -129,6 +129,6 @@ fn a_takeover_waits_until_every_member_has_zookeepers_logins() {
 
 #[test]
 fn a_slow_disk_gets_time_to_copy_the_ballast_of_earlier_episodes() {
-    let lifecycle = simulate_life(3_299_508_902_000_984, None);
+    let lifecycle = simulate_lifecycle(3_299_508_902_000_984, None);
     assert_eq!(lifecycle.failure, None);
 }

@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::scaled;
-use crate::base::id::{Index, SessionId};
+use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
 use crate::request::{CloseReason, Connect, Error, Request, Response};
 
@@ -51,14 +51,7 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(now: Time) -> Self {
-        let connect = Connect {
-            session: SessionId(0),
-            password: [0; 16],
-            timeout_ms: TIMEOUT.as_ms() as u32,
-            last_zxid: Index(0),
-            read_only: false,
-            replaces: None,
-        };
+        let connect = Connect::new(TIMEOUT.as_ms() as u32);
         Self {
             requests: VecDeque::from([Request::Connect(connect)]),
             speed: usize::MAX,

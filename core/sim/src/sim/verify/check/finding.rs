@@ -225,12 +225,12 @@ pub enum Finding {
         why: Halt,
     },
     /// A contradiction that the oracle found in replies to clients, as an English sentence.
-    Told(String),
+    Event(String),
 }
 
 impl From<String> for Finding {
     fn from(text: String) -> Self {
-        Self::Told(text)
+        Self::Event(text)
     }
 }
 
@@ -382,7 +382,7 @@ impl fmt::Display for Finding {
                 "node {node} makes {member} a voter at {at}; its disk ends at {last}, and it was added at {joined}"
             ),
             Self::Halted { node, why } => write!(f, "node {node}: {why}"),
-            Self::Told(text) => f.write_str(text),
+            Self::Event(text) => f.write_str(text),
         }
     }
 }

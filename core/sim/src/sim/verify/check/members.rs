@@ -90,14 +90,14 @@ impl Checker {
                 let replica = (member.id, member.replica);
                 let known = earlier.member(member.id);
                 let is_new = known.is_none_or(|known| known.replica != member.replica);
-                if member.standing == MemberRole::Learner && is_new {
+                if member.role == MemberRole::Learner && is_new {
                     self.joined.insert(replica, at);
                 }
                 // The disk of another replica proves nothing about this one.
                 let there = self.shadows.get(place_of(member.id)).map(|own| own.replica);
                 let disk = disks.get(place_of(member.id));
                 let has = disk.map_or(Index(0), |disk| disk.last());
-                if member.standing == MemberRole::Incoming
+                if member.role == MemberRole::Incoming
                     && there == Some(member.replica)
                     && let Some(joined) = self.joined.get(&replica)
                     && has < *joined

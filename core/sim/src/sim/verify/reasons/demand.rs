@@ -54,7 +54,6 @@ impl Demand {
                     demand.add_read(&query.unfiltered());
                 }
             }
-            _ => {}
         }
         demand
     }

@@ -54,13 +54,13 @@ impl Application {
     pub(super) fn observe(&mut self, event: &RecipeEvent) {
         match event {
             RecipeEvent::Take {
-                told: ConsumerEvent::Taken { value, .. },
+                event: ConsumerEvent::Taken { value, .. },
                 ..
             } => {
                 self.input = Some(String::from_utf8_lossy(value).into());
             }
             RecipeEvent::Read {
-                told: SettingsEvent::Now(settings),
+                event: SettingsEvent::Now(settings),
                 ..
             } => {
                 let values = settings
@@ -96,7 +96,7 @@ impl Client {
     /// Plans the next step of each loop whose recipe has changed its status.
     pub(super) fn plan_loops(&mut self, now: Time) {
         for one in &mut self.application.loops {
-            let mut recipes = self.recipes.standings();
+            let mut recipes = self.recipes.statuses();
             let recipe = recipes.find(|it| (it.0, it.1) == (one.kind, one.command.path()));
             let status = recipe.map_or(RecipeStatus::Idle, |it| it.2);
             if one.status.replace(status) == Some(status) {

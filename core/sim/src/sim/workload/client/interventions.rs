@@ -114,8 +114,8 @@ impl Client {
         }
         // The process does not know yet how long it has slept.
         self.run_loops(context)?;
-        for cargo in inbox.into_iter().flatten() {
-            self.arrive(context, cargo)?;
+        for body in inbox.into_iter().flatten() {
+            self.arrive(context, body)?;
         }
         if self.core.is_attached() {
             self.ask_waiting(context)?;

@@ -38,7 +38,7 @@ pub(super) fn leader(view: View<'_>) -> Value {
 
 pub(super) fn voting_view(view: View<'_>) -> Value {
     let members = view.configuration().members().iter();
-    let voters = members.filter(|member| member.standing.votes() && !is_standalone(view));
+    let voters = members.filter(|member| member.role.votes() && !is_standalone(view));
     let shown = voters.map(|member| {
         let addresses = json!({
             "server_addresses": [member.address],

@@ -53,7 +53,7 @@ pub(in crate::api::http) async fn list(
                             .wanted()
                             .member(it.member.id)
                             .is_some(),
-                        learner: it.member.standing == MemberRole::Learner,
+                        learner: it.member.role == MemberRole::Learner,
                         address: it.member.address,
                     });
             let waiting = waiting.collect();
@@ -86,7 +86,7 @@ pub(in crate::api::http) async fn show(
 pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
     let members = view.machine().members();
     let (settled, wanted) = (members.settled(), members.wanted());
-    let seat = |member: &Member| (member.replica, member.standing);
+    let seat = |member: &Member| (member.replica, member.role);
     let mut ids = BTreeSet::from_iter(
         settled
             .members()
@@ -102,7 +102,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
         let progress = wanted.member(id).and(view.copy_progress(id));
         api::PendingChange {
             id: id.server_id(),
-            role: wanted.member(id).map(|it| member_role_name(it.standing)),
+            role: wanted.member(id).map(|it| member_role_name(it.role)),
             copied_bytes: progress.map(|it| it.copied),
             total_bytes: progress.map(|it| it.total),
             matched: progress.map(|it| Decimal(it.matched.0)),
@@ -116,7 +116,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
 pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Member {
     api::Member {
         id: member.id.server_id(),
-        role: member_role_name(member.standing),
+        role: member_role_name(member.role),
         leads: view.leader() == Some(member.id),
         address: member.address.to_string(),
         matched: None,
@@ -219,7 +219,7 @@ async fn set_member(
     force: bool,
 ) -> Result<(), Refusal> {
     let id = member.id;
-    if member.standing.votes() && !force {
+    if member.role.votes() && !force {
         let is_awaited = site
             .peers
             .lifecycle()
@@ -347,7 +347,7 @@ fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
     let settled = settled_members(*view);
     let target = members.pending().map_or(settled, |change| &change.target);
     let members = target.members().iter();
-    members.map(|member| (member.id, member.standing)).collect()
+    members.map(|member| (member.id, member.role)).collect()
 }
 
 /// Contacts the server at `url` and describes it as a new member, with its share of memory.
@@ -391,7 +391,7 @@ async fn new_member(
         replica: met.replica.number(),
         address,
         clients: met.clients,
-        standing: role,
+        role: role,
     };
     Ok((member, share))
 }
@@ -404,7 +404,7 @@ fn promoted(view: &View<'_>, id: NodeId) -> Result<Member, Refusal> {
             "NO_MEMBER",
             format!("{id} is not a member: give its address to add it"),
         )),
-        Some(member) if member.standing == MemberRole::Voter => {
+        Some(member) if member.role == MemberRole::Voter => {
             Err(Refusal::conflict(format!("member {id} is already a voter")))
         }
         // Empty fields keep their values.
@@ -413,7 +413,7 @@ fn promoted(view: &View<'_>, id: NodeId) -> Result<Member, Refusal> {
             replica: ReplicaId(0),
             address: String::new(),
             clients: String::new(),
-            standing: MemberRole::Voter,
+            role: MemberRole::Voter,
         }),
     }
 }

@@ -56,7 +56,7 @@ impl Model {
                     String::new(),
                     intervention_text(&self.words, action),
                 ),
-                SimAction::Recipe { client, wish } => match wish {
+                SimAction::Recipe { client, command } => match command {
                     RecipeCommand::Change { .. } => plain("app-publishes", client),
                     RecipeCommand::Put { value, .. } => {
                         Some(of("app-adds", *client, value.clone()))
@@ -80,9 +80,9 @@ impl Model {
             }
             EventDetail::Client {
                 client,
-                event: told,
+                event: step,
             } => {
-                let (key, what) = self.step_of_client(told, event.number)?;
+                let (key, what) = self.step_of_client(step, event.number)?;
                 Some(of(key, *client, what))
             }
             other if let Some(session) = expiry(other) => {
@@ -111,11 +111,11 @@ impl Model {
             } => return Some(("app-rejected", token.to_string())),
             ClientEvent::Recipe(recipe) => match recipe {
                 RecipeEvent::Lock {
-                    told: LockEvent::Acquired { token },
+                    event: LockEvent::Acquired { token },
                     ..
                 } => return Some(("app-locked", token.to_string())),
                 RecipeEvent::Take {
-                    told: ConsumerEvent::Taken { name, value, .. },
+                    event: ConsumerEvent::Taken { name, value, .. },
                     ..
                 } => {
                     let was_taken = self.before(number).any(|what| taken(what) == Some(name));
@@ -123,15 +123,15 @@ impl Model {
                     return Some((key, String::from_utf8_lossy(value).into()));
                 }
                 RecipeEvent::Put {
-                    told: ProducerEvent::Stored { .. },
+                    event: ProducerEvent::Stored { .. },
                     ..
                 } => "app-added",
                 RecipeEvent::Election {
-                    told: ElectionEvent::Elected { .. },
+                    event: ElectionEvent::Elected { .. },
                     ..
                 } => "app-master",
                 RecipeEvent::Election {
-                    told: ElectionEvent::Deposed,
+                    event: ElectionEvent::Deposed,
                     ..
                 } => "app-deposed",
                 _ => return None,
@@ -189,8 +189,8 @@ const fn expiry(event: &EventDetail) -> Option<SessionId> {
 /// The entry of a queue that a worker takes.
 const fn taken(event: &EventDetail) -> Option<&String> {
     if let EventDetail::Client { event, .. } = event
-        && let ClientEvent::Recipe(RecipeEvent::Take { told, .. }) = event
-        && let ConsumerEvent::Taken { name, .. } = told
+        && let ClientEvent::Recipe(RecipeEvent::Take { event, .. }) = event
+        && let ConsumerEvent::Taken { name, .. } = event
     {
         return Some(name);
     }

@@ -23,7 +23,7 @@ impl Model {
     pub(crate) fn awaits_successor(&self) -> bool {
         let sim = self.sim();
         let is_heir = |view: ClientView| {
-            let mut recipes = sim.standings(view.id);
+            let mut recipes = sim.statuses(view.id);
             view.attached
                 && !view.paused
                 && !sim.is_client_cut(view.id)
@@ -87,7 +87,7 @@ impl Model {
                 }
             }
             SimAction::Recipe {
-                wish: RecipeCommand::Put { .. },
+                command: RecipeCommand::Put { .. },
                 ..
             } => !has_happened(&["app-added"]),
             SimAction::Recipe { .. } if !has_happened(&["app-uses"]) => true,

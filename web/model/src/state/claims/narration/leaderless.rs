@@ -135,7 +135,7 @@ impl Model {
         }
         Narration {
             until: Some(until),
-            ..Narration::new(self.deed(last), state.text).step()
+            ..Narration::new(self.action(last), state.text).step()
         }
     }
 }

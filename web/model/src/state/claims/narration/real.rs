@@ -22,7 +22,7 @@ impl Model {
             .elections
             .last()
             .filter(|won| won.winner == leader);
-        let cause = election.and_then(|won| won.after).map(|(deed, _)| deed);
+        let cause = election.and_then(|won| won.after).map(|(action, _)| action);
         let key = match chronicle.last {
             // The page only samples real nodes, so it cannot time their election.
             Some(ObservedAction::Killed(_)) if cause == chronicle.last => "news-took-over",

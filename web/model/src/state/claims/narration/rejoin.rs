@@ -30,8 +30,8 @@ impl Model {
         let is_done = returned
             .iter()
             .all(|id| self.has_caught_up(last, leader, *id));
-        if is_done && let Some(fate) = self.fate_of_writes(last, leader) {
-            return Some(fate);
+        if is_done && let Some(status) = self.outcome_of_writes(last, leader) {
+            return Some(status);
         }
         let mut ends = returned.iter().filter_map(|id| self.step_down_of(*id));
         let end = ends.find(|end| end.event > last.event);
@@ -77,7 +77,7 @@ impl Model {
     }
 
     /// What has become of a write that could not be committed until this move.
-    pub(super) fn fate_of_writes(&self, last: &LastMove, leader: NodeId) -> Option<Narration> {
+    pub(super) fn outcome_of_writes(&self, last: &LastMove, leader: NodeId) -> Option<Narration> {
         let lines = |keys: [&str; 2], value: String| {
             let [text, detail] = keys.map(|key| self.words.with(key, &args![value = &value]));
             Narration::new(text, detail)
