@@ -1,43 +1,41 @@
-// Three nodes on our own clock, network and disks. Writes survive a power failure of all three.
+// Three nodes on our own network and disks. A write survives a power failure of all three.
 
+use core::error::Error;
 use core::mem::take;
+use core::time::Duration;
+use std::time::{Instant, UNIX_EPOCH};
 
-use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::{FEATURE_LEVEL, NodeConfig};
-use otterkeeper_core::node::{Admin, Node, NodeInput, NodeOutput};
+use otterkeeper_core::base::id::{ConnId, NodeId};
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Node, NodeInput, NodeOutput};
 use otterkeeper_core::request::{Connect, CreateMode, Op, Read, ReadKind, Request, Response};
 use otterkeeper_core::store::MemoryStore;
+use otterkeeper_core::wire::{decode_peer_message, encode_peer_message};
+
+type Result<T> = core::result::Result<T, Box<dyn Error>>;
 
 const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 const CLIENT: ConnId = ConnId(1);
 
-fn main() {
-    let mut cluster = Cluster::start(Default::default(), Time(0));
+fn main() -> Result<()> {
+    // Format a disk only once, for a new member. A node refuses a blank one, which may be lost.
+    let mut cluster = Cluster::start(IDS.map(|_| MemoryStore::format()))?;
     let create = Op::create("/otter", Some("kelp".into()), CreateMode::Persistent);
-    cluster.ask(Request::Write(create));
-
-    // The first write goes into a snapshot. The second stays in the log, and fires a watch.
-    let wish = Admin::TakeSnapshot;
-    cluster.inboxes[0].push(NodeInput::Admin { tag: 0, wish });
-    cluster.run_until(|it| it.nodes[0].view().snapshot().is_some());
-    let mut read = Read::new(ReadKind::Data, "/otter");
-    read.watch = true;
-    cluster.ask(Request::Read(read.clone()));
-    let set = Op::set_data("/otter", Some("urchin".into()), -1);
-    cluster.ask(Request::Write(set));
+    cluster.ask(Request::Write(create))?;
 
     // Only the stores survive.
-    let mut cluster = Cluster::start(cluster.stores, cluster.now);
-    let found = cluster.ask(Request::Latest(read));
+    let mut cluster = Cluster::start(cluster.stores)?;
+    let found = cluster.ask(Request::Latest(Read::new(ReadKind::Data, "/otter")))?;
     println!("after the restart: {found:?}");
-    assert!(matches!(found, Response::Data { data: Some(data), .. } if data == "urchin"));
-    cluster.ask(Request::Close);
+    assert!(matches!(found, Response::Data { data: Some(data), .. } if data == "kelp"));
+    Ok(())
 }
 
 struct Cluster {
-    now: Time,
-    nodes: [Node; 3],
+    /// Unix time that never goes back.
+    now: Box<dyn Fn() -> Time>,
+    nodes: Vec<Node>,
     stores: [MemoryStore; 3],
     /// What each node receives in its next step.
     inboxes: [Vec<NodeInput>; 3],
@@ -46,101 +44,81 @@ struct Cluster {
 
 impl Cluster {
     /// Starts the nodes from these stores, and opens a session at the first one.
-    fn start(stores: [MemoryStore; 3], now: Time) -> Self {
-        let nodes = [0, 1, 2].map(|at| {
-            let config = NodeConfig::new(IDS[at], IDS.into()).for_server();
-            // A real driver takes this from the operating system. It must differ at each start.
-            let mut entropy = [at as u8; 32];
-            entropy[..8].copy_from_slice(&now.0.to_be_bytes());
-            Node::new(config, stores[at].boot(), entropy, now).expect("the store is intact")
-        });
+    fn start(stores: [MemoryStore; 3]) -> Result<Self> {
+        let (date, started) = (UNIX_EPOCH.elapsed()?, Instant::now());
+        let now = Box::new(move || Time((date + started.elapsed()).as_micros() as u64));
+        let mut nodes = Vec::new();
+        for (id, store) in IDS.into_iter().zip(&stores) {
+            let config = NodeConfig::new(id, IDS.into()).for_server();
+            let mut entropy = [0; 32];
+            getrandom::fill(&mut entropy)?;
+            nodes.push(Node::open(config, store.boot(), entropy, now())?);
+        }
         let mut cluster = Self {
             now,
             nodes,
             stores,
-            // All three run this version, so a new cluster may use all of its features. It would
-            // otherwise start at level 1, without the session leases that keep locks exclusive.
-            inboxes: IDS.map(|_| vec![NodeInput::FoundingLevel(FEATURE_LEVEL)]),
+            inboxes: Default::default(),
             response: None,
         };
-        cluster.run_until(|it| it.nodes[0].view().outage().is_none());
-        let address = "example".into();
-        let conn = CLIENT;
+        cluster.run_until(|cluster| cluster.nodes[0].view().outage().is_none())?;
+        let (conn, address) = (CLIENT, "example".into());
         cluster.inboxes[0].push(NodeInput::ClientOpened { conn, address });
-        cluster.ask(Request::Connect(Connect {
-            session: SessionId(0),
-            password: [0; 16],
-            timeout_ms: 10_000,
-            last_zxid: Index(0),
-            read_only: false,
-            replaces: None,
-        }));
-        cluster
+        // The session ends after 10 s without a request. `client::Client` would send pings.
+        cluster.ask(Request::Connect(Connect::new(10_000)))?;
+        Ok(cluster)
     }
 
-    fn ask(&mut self, request: Request) -> Response {
+    fn ask(&mut self, request: Request) -> Result<Response> {
         self.inboxes[0].push(NodeInput::client(CLIENT, 0, request));
-        self.run_until(|it| it.response.is_some());
-        self.response.take().expect("the loop waited for it")
+        self.run_until(|cluster| cluster.response.is_some())?;
+        Ok(self.response.take().expect("the loop waited for it"))
     }
 
-    /// Runs each node when it has inputs or its deadline is due.
-    fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) {
-        let limit = self.now + Span::from_ms(5_000);
+    fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) -> Result<()> {
         while !is_done(self) {
             if self.inboxes.iter().all(Vec::is_empty) {
-                // A real driver sleeps until then, or until an input arrives.
-                let deadlines = self.nodes.iter().map(Node::deadline);
-                self.now = self.now.max(deadlines.min().expect("there are nodes"));
+                let deadline = self.nodes.iter().map(Node::deadline).min();
+                let pause = deadline.expect("there are nodes").since((self.now)());
+                std::thread::sleep(Duration::from_micros(pause.0));
             }
-            assert!(self.now < limit, "no progress in 5 s");
-            for at in 0..3 {
-                let inputs = take(&mut self.inboxes[at]);
-                if !inputs.is_empty() || self.nodes[at].deadline() <= self.now {
-                    let mut outputs = Vec::new();
-                    self.nodes[at].handle(self.now, inputs, &mut outputs);
-                    outputs.into_iter().for_each(|it| self.carry_out(at, it));
+            for at in 0..IDS.len() {
+                let (inputs, mut outputs) = (take(&mut self.inboxes[at]), Vec::new());
+                self.nodes[at].handle((self.now)(), inputs, &mut outputs);
+                for output in outputs {
+                    self.carry_out(at, output)?;
                 }
             }
         }
+        Ok(())
     }
 
-    fn carry_out(&mut self, at: usize, output: NodeOutput) {
+    fn carry_out(&mut self, at: usize, output: NodeOutput) -> Result<()> {
         match output {
             NodeOutput::Write { id, records } => {
-                self.stores[at].write(records).expect("writes are in order");
+                self.stores[at].write(records)?;
                 self.inboxes[at].push(NodeInput::Written(id));
             }
             NodeOutput::Save { id, part } => {
-                self.stores[at].save(part).expect("parts are in order");
+                self.stores[at].save(part)?;
                 self.inboxes[at].push(NodeInput::Saved(id));
             }
             NodeOutput::Send { to, message } => {
-                let from = IDS[at];
-                if let Some(to) = IDS.iter().position(|id| *id == to) {
-                    self.inboxes[to].push(NodeInput::Peer { from, message });
-                }
+                let bytes = encode_peer_message(&message);
+                let (from, message) = (IDS[at], decode_peer_message(&bytes)?);
+                let to = IDS.iter().position(|id| *id == to).ok_or("no such node")?;
+                self.inboxes[to].push(NodeInput::Peer { from, message });
             }
-            // No fault is injected, so every request of this example succeeds.
-            NodeOutput::Reply { reply, .. } => self.response = Some(reply.result.unwrap()),
-            // These two come only after `NodeInput::DeferRepliesFrom` and `NodeInput::ReadyReply`.
-            NodeOutput::DeferredReply { conn, .. } => {
-                let deferred = self.nodes[at].take_deferred(conn);
-                self.response = deferred.map(|it| it.reply().result.unwrap());
+            NodeOutput::Reply { reply, .. } => self.response = Some(reply.result?),
+            NodeOutput::Notify { event, .. } => println!("watch: {event:?}"),
+            NodeOutput::Hangup { reason, .. } => {
+                return Err(format!("disconnected: {reason:?}").into());
             }
-            NodeOutput::ReadyReply { reply, .. } => println!("our own reply: {reply:?}"),
-            NodeOutput::Notify { event, .. } => println!("watch: {:?} {}", event.kind, event.path),
-            NodeOutput::Hangup { conn, reason } => println!("connection {conn} ends: {reason:?}"),
-            NodeOutput::Done { result, .. } => println!("operator's request: {result:?}"),
-            // A client wants to add a member, but this network has no other server.
-            NodeOutput::Identify { question, .. } => {
-                let replica = None;
-                self.inboxes[at].push(NodeInput::Identified { question, replica });
-            }
+            NodeOutput::Halt(why) => return Err(why.to_string().into()),
             NodeOutput::Note(_) => {}
-            NodeOutput::Halt(why) => panic!("node {} stops: {why}", IDS[at]),
-            // The enum is non-exhaustive, and an unknown task must not be dropped.
-            other => panic!("an output of a later version: {other:?}"),
+            // The others answer inputs and options that this driver does not use.
+            other => return Err(format!("unexpected output: {other:?}").into()),
         }
+        Ok(())
     }
 }

@@ -4,26 +4,33 @@
 //!
 //! # The driver's duties
 //!
-//! 1. Call `handle(now, inputs, &mut out)` whenever an input arrives, and no later than
-//!    `deadline()`. `now` never decreases. When a deadline is due, the same call includes the
-//!    completed writes and peer messages that have already arrived.
-//! 2. Carry out every output. Perform writes in numerical order: `Written(n)` means that all writes
-//!    up to `n` are durable. Never report or retry a failed write, but stop the process. Snapshot
-//!    parts keep their order too, in a queue of their own.
-//! 3. Never alter a message. Messages may be lost, repeated, delayed and reordered.
-//! 4. Keep the order of replies, events and hang-ups on each client connection.
-//! 5. After a crash, start with fresh entropy and a `Boot` that the written records allow: all
-//!    synced ones, then any prefix of the rest.
+//! 1. **Format each member's disk once,** with `Records::format`, when you found the cluster or add
+//!    the member. Start the node with `Node::open`, which refuses a blank disk. A member whose disk
+//!    is lost, or restored from a copy, has forgotten its votes: remove it, and add one with a new ID.
+//! 2. **Start with fresh, secret entropy,** and a `Boot` that the written records allow: all synced
+//!    ones, then any prefix of the rest.
+//! 3. **Call `handle`** whenever an input arrives, and no later than `deadline()`. `now` is Unix
+//!    time, and never decreases. When a deadline is due, the same call includes the completed
+//!    writes and peer messages that have already arrived.
+//! 4. **Carry out every output.** Perform writes in numerical order: `Written(n)` means that all
+//!    writes up to `n` are durable. Never report or retry a failed write, but stop the process.
+//!    Snapshot parts keep their order too, in a queue of their own, and end with `Saved`.
+//! 5. **Connect only the members of one cluster,** and never alter a message. Messages may be lost,
+//!    repeated, delayed and reordered. Report a broken link with `PeerLost`, so that the node
+//!    resends at once.
+//! 6. **Report each client's** `ClientOpened`, requests and `ClientGone`, and keep the order of its
+//!    replies, events and hang-ups. If you answer reads with `read_at` or `data_at`, name their
+//!    connections in `Touched`, or their sessions expire.
 //!
-//! A driver may also report free disk space, its memory, damage and what peers say, and the node
-//! decides what follows.
+//! All other inputs are optional. A driver may report free disk space, its memory, damage and what
+//! peers say, and the node decides what follows.
 //!
 //! In return, a message leaves the node only after the state that it reports is durable. The same
 //! configuration, `Boot`, entropy and inputs give the same outputs and digests on every target.
 //!
-//! # A complete driver
+//! # A driver for three nodes
 //!
-//! This one handles every output, and uses `store::MemoryStore` as its disk.
+//! This one uses `store::MemoryStore` as its disk.
 //!
 //! ```
 #![cfg_attr(feature = "node", doc = include_str!("../examples/three_nodes.rs"))]
