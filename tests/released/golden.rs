@@ -18,7 +18,7 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::request::{Acl, Batch, Op, Operation, Reply, Response};
+use otterkeeper_core::request::{Acl,  Op, Reply, Response};
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
@@ -172,18 +172,31 @@ fn an_extended_write_is_stored_as_a_standard_one_with_modifiers() {
         request: WriteRequest::Op(Op::delete("/a", -1)),
     });
     let bytes = [&[2, 1], &standard[1..], &[1, 3, 7]].concat();
-    let extended = LogCommand::ExtendedWrite {
+    let extended = LogCommand::Write {
         session,
         epoch,
         number,
         ids: Vec::new(),
-        operations: Batch::One(Operation::RemoveRecursive {
+        request: WriteRequest::Op(Op::RemoveRecursive {
             path: "/a".into(),
             limit: 7,
         }),
     };
     assert_eq!(wire::encode_log_command(&extended), bytes);
     assert_eq!(wire::decode_log_command(&bytes), Ok(extended));
+}
+
+/// They would have no stored form in a `Once`, and 0.1.6 could not decode them.
+#[test]
+fn neither_frames_nor_commands_of_version_1_hold_extended_operations() {
+    let path_and_version = [2, b'/', b'a', 1];
+    // `Check` is the fifth operation.
+    for (position, is_valid) in (4..9).map(|position| (position, position == 4)) {
+        let frame = [&[1, 7, 1, position][..], &path_and_version].concat();
+        assert_eq!(client::decode_client(&frame).is_ok(), is_valid);
+        let command = [&[1, 3, 1, 1, 1, 0, 0, position][..], &path_and_version].concat();
+        assert_eq!(wire::decode_log_command(&command).is_ok(), is_valid);
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use otterkeeper_core::base::id::{ConnId, NodeId, ReplicaId, SaveId, SessionId, W
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::node::{Admin, CloseCause, NodeInput};
-use otterkeeper_core::request::{Batch, Identity, NodeRequest, Operation, Query, Request};
+use otterkeeper_core::request::{Batch, Identity, NodeRequest, Op, Query, Request};
 use otterkeeper_core::sim::swarm::{SeedOptions, simulate_seed};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_node::trace::wire::{decode_calls, encode_calls};
@@ -57,7 +57,7 @@ fn stored_bugs_and_inputs_keep_their_meaning() {
 
 fn inputs() -> Vec<NodeInput> {
     let (node, conn, tag) = (NodeId(1), ConnId(2), 3);
-    let check = Operation::CheckNotExists {
+    let check = Op::CheckNotExists {
         path: "/a".into(),
         version: 4,
     };
@@ -88,7 +88,7 @@ fn inputs() -> Vec<NodeInput> {
             },
         },
         NodeInput::client(conn, tag, Request::Ping),
-        NodeInput::client(conn, tag, NodeRequest::Write(Batch::Multi(vec![check]))),
+        NodeInput::client(conn, tag, NodeRequest::from(Request::Multi(vec![check]))),
         NodeInput::client(conn, tag, NodeRequest::Read(Batch::One(list))),
         NodeInput::ClientGone { conn },
         NodeInput::Touched { conns: vec![conn] },

@@ -1,8 +1,7 @@
 //! ZooKeeper's operations and replies as types: requests, responses, Stat, watch events and error codes.
 //!
-//! Applications match on these types exhaustively, so they never change: a new operation goes into
-//! [`Operation`] or [`Query`]. The types also define the encoding of client frames and log entries,
-//! which `tests/released/golden` pins.
+//! Their derived encoding is that of client frames and log entries, which `tests/released/golden`
+//! pins.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -15,14 +14,16 @@ use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 mod cursor;
 mod error;
 mod explain;
-mod operation;
+mod node_request;
+mod op;
 pub(crate) mod reply_cache;
 mod znode;
 
 pub use cursor::WatchCursor;
 pub use error::Error;
 pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Subject};
-pub use operation::{Batch, NodeRequest, Operation, Query};
+pub use node_request::{Batch, NodeRequest, Query};
+pub use op::Op;
 pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
 
 /// A request on a client connection. The first request on each connection is `Connect`.
@@ -97,7 +98,6 @@ pub enum Request {
 
 impl Request {
     /// The operations of a `Write` or a `Multi`.
-    #[doc(hidden)]
     #[must_use]
     pub fn ops(&self) -> Option<&[Op]> {
         match self {
@@ -105,6 +105,16 @@ impl Request {
             Self::Multi(ops) => Some(ops),
             _ => None,
         }
+    }
+
+    /// Whether it has an operation that ZooKeeper lacks.
+    #[must_use]
+    pub fn has_extension(&self) -> bool {
+        let ops = match self {
+            Self::Once(once) => once.change.ops(),
+            request => request.ops().unwrap_or_default(),
+        };
+        ops.iter().any(Op::is_extension)
     }
 }
 
@@ -133,6 +143,23 @@ pub enum Change {
 }
 
 impl Change {
+    /// The operations in order.
+    #[must_use]
+    pub fn ops(&self) -> &[Op] {
+        match self {
+            Self::One(op) => core::slice::from_ref(op),
+            Self::All(ops) => ops,
+        }
+    }
+
+    /// Like [`Change::ops`], to edit them.
+    pub fn ops_mut(&mut self) -> &mut [Op] {
+        match self {
+            Self::One(op) => core::slice::from_mut(op),
+            Self::All(ops) => ops,
+        }
+    }
+
     /// Converts this into a plain request, without a sequence number.
     #[must_use]
     pub fn request(self) -> Request {
@@ -195,112 +222,6 @@ pub struct Reconfig {
 
 /// Proof that a client owns a session: a keyed hash of the session ID.
 pub type Password = [u8; 16];
-
-/// An operation on one znode.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Op {
-    /// Creates a znode.
-    Create {
-        /// The path of the new znode. For a sequential znode, the server appends a sequence number.
-        path: String,
-        /// The znode's data. `None` (null) differs from empty data.
-        data: Option<Bytes>,
-        /// The access control list of the new znode.
-        acl: Vec<Acl>,
-        /// The kind of znode.
-        mode: CreateMode,
-        /// Whether to include the Stat in the reply (ZooKeeper's `create2`).
-        stat: bool,
-    },
-    /// Deletes a znode, which must have no children.
-    Delete {
-        /// The path of the znode.
-        path: String,
-        /// The expected data version, or -1 for any.
-        version: i32,
-    },
-    /// Replaces a znode's data.
-    SetData {
-        /// The path of the znode.
-        path: String,
-        /// The new data.
-        data: Option<Bytes>,
-        /// The expected data version, or -1 for any.
-        version: i32,
-    },
-    /// Replaces a znode's access control list.
-    SetAcl {
-        /// The path of the znode.
-        path: String,
-        /// The new list.
-        acl: Vec<Acl>,
-        /// The expected version of the old list (`aversion`), or -1 for any.
-        version: i32,
-    },
-    /// Inside a multi: fails unless the znode exists and has this version.
-    Check {
-        /// The path of the znode.
-        path: String,
-        /// The expected data version, or -1 for any.
-        version: i32,
-    },
-}
-
-impl Op {
-    /// Creates a znode that is open to everyone. The reply has no Stat.
-    #[doc(hidden)]
-    pub fn create(path: impl Into<String>, data: Option<Bytes>, mode: CreateMode) -> Self {
-        Self::Create {
-            path: path.into(),
-            data,
-            acl: alloc::vec![Acl::open()],
-            mode,
-            stat: false,
-        }
-    }
-
-    /// Replaces a znode's data. Version -1 matches any.
-    #[doc(hidden)]
-    pub fn set_data(path: impl Into<String>, data: Option<Bytes>, version: i32) -> Self {
-        Self::SetData {
-            path: path.into(),
-            data,
-            version,
-        }
-    }
-
-    /// Deletes a znode. Version -1 matches any.
-    #[doc(hidden)]
-    pub fn delete(path: impl Into<String>, version: i32) -> Self {
-        let path = path.into();
-        Self::Delete { path, version }
-    }
-
-    /// The path of the znode that the operation changes or checks.
-    #[must_use]
-    #[inline]
-    pub fn path(&self) -> &str {
-        match self {
-            Self::Create { path, .. }
-            | Self::Delete { path, .. }
-            | Self::SetData { path, .. }
-            | Self::SetAcl { path, .. }
-            | Self::Check { path, .. } => path,
-        }
-    }
-
-    /// The length of the data that the operation stores.
-    #[must_use]
-    #[inline]
-    pub fn data_len(&self) -> usize {
-        match self {
-            Self::Create { data, .. } | Self::SetData { data, .. } => {
-                data.as_ref().map_or(0, Bytes::len)
-            }
-            _ => 0,
-        }
-    }
-}
 
 /// The mode of a persistent watch. The discriminants match ZooKeeper's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -384,7 +305,6 @@ pub struct Read {
 
 impl Read {
     /// A read without a watch.
-    #[doc(hidden)]
     pub fn new(kind: ReadKind, path: impl Into<String>) -> Self {
         let (path, watch) = (path.into(), false);
         Self { kind, path, watch }

@@ -1,11 +1,12 @@
 //! The extended writes in the core, compared with the ordinary operations that they stand for.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, NodeId, SessionId};
+use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::EXTENSIONS_LEVEL;
 use otterkeeper_core::members::Configuration;
-use otterkeeper_core::request::{Acl, Batch, CreateMode, Error, Op, Operation, Response};
+use otterkeeper_node::internal::test_cluster::TestCluster;
+use otterkeeper_core::request::{self, Acl, CreateMode, Error, Once, Op, Request, Response};
 use otterkeeper_core::wire;
 use otterkeeper_node::service::command::{Applied, Change, LogCommand, Origin, WriteRequest};
 use otterkeeper_node::service::machine::Machine;
@@ -66,17 +67,9 @@ impl State {
     }
 
     /// Applies a multi from its bytes in the log, and then again, which must have no effect.
-    fn extended(&mut self, ops: Vec<Operation>) -> Outcome {
-        self.writes += 1;
-        let bytes = wire::encode_log_command(&LogCommand::ExtendedWrite {
-            session: SessionId(OPENED.0),
-            epoch: OPENED,
-            number: self.writes,
-            ids: Vec::new(),
-            operations: Batch::Multi(ops),
-        });
-        let write = wire::decode_log_command(&bytes).unwrap();
-        let (index, mut changes) = (Index(OPENED.0 + self.writes), Vec::new());
+    fn extended(&mut self, ops: Vec<Op>) -> Outcome {
+        let ((index, write), mut changes) = (self.next(ops), Vec::new());
+        let write = wire::decode_log_command(&wire::encode_log_command(&write)).unwrap();
         let mut apply = || self.machine.execute(index, Time(0), &write, &mut changes);
         let applied = apply();
         assert_eq!(apply(), Applied::Nothing);
@@ -84,23 +77,21 @@ impl State {
     }
 
     /// The ordinary operations that have the effect of this one, or its error.
-    fn expand(&self, operation: &Operation) -> Result<Vec<Op>, Error> {
+    fn expand(&self, operation: &Op) -> Result<Vec<Op>, Error> {
         let tree = self.machine.tree();
         match operation.clone() {
-            Operation::CreateIfNotExists { path, .. } if tree.get(&path).is_some() => {
-                Ok(Vec::new())
-            }
-            Operation::CreateIfNotExists {
+            Op::CreateIfNotExists { path, .. } if tree.get(&path).is_some() => Ok(Vec::new()),
+            Op::CreateIfNotExists {
                 path, data, mode, ..
             } => Ok(vec![Op::create(path, data, mode)]),
-            Operation::CheckNotExists {
+            Op::CheckNotExists {
                 path,
                 version: ref asked,
             } => match tree.get(&path).map(|znode| znode.stat().version) {
                 Some(version) if [-1, version].contains(asked) => Err(Error::NodeExists),
                 _ => Ok(Vec::new()),
             },
-            Operation::RemoveRecursive { path: root, limit } => {
+            Op::RemoveRecursive { path: root, limit } => {
                 let below = format!("{root}/");
                 let paths = tree.iter().map(|znode| znode.path());
                 let subtree = paths.filter(|path| *path == root || path.starts_with(&below));
@@ -110,13 +101,12 @@ impl State {
                     .then_some(deletes)
                     .ok_or(Error::NotEmpty)
             }
-            Operation::Standard(op) => Ok(vec![op]),
-            other => panic!("the model lacks {other:?}"),
+            op => Ok(vec![op]),
         }
     }
 
     /// What a multi with extensions should do, found with ordinary multis alone.
-    fn expect(&mut self, ops: &[Operation]) -> Outcome {
+    fn expect(&mut self, ops: &[Op]) -> Outcome {
         let (mut trial, mut all) = (self.clone(), Vec::new());
         for (at, op) in ops.iter().enumerate() {
             let error = trial.expand(op).map_or_else(Some, |plain| {
@@ -166,15 +156,15 @@ fn delete(path: &str) -> Op {
     }
 }
 
-fn remove(path: &str, limit: u32) -> Operation {
-    Operation::RemoveRecursive {
+fn remove(path: &str, limit: u32) -> Op {
+    Op::RemoveRecursive {
         path: path.into(),
         limit,
     }
 }
 
-fn ensure(path: &str, mode: CreateMode) -> Operation {
-    Operation::CreateIfNotExists {
+fn ensure(path: &str, mode: CreateMode) -> Op {
+    Op::CreateIfNotExists {
         path: path.into(),
         data: Some(Bytes::from("x")),
         acl: vec![Acl::open()],
@@ -183,12 +173,12 @@ fn ensure(path: &str, mode: CreateMode) -> Operation {
     }
 }
 
-fn operation() -> impl Strategy<Value = Operation> {
+fn operation() -> impl Strategy<Value = Op> {
     ("(/[ab]){1,3}", 0..12, 0..6_u32).prop_map(|(path, kind, number)| match kind {
-        0 => Operation::Standard(create(&path)),
-        1 => Operation::Standard(delete(&path)),
-        2 => Operation::Standard(Op::set_data(path, None, -1)),
-        3 => Operation::CheckNotExists {
+        0 => create(&path),
+        1 => delete(&path),
+        2 => Op::set_data(path, None, -1),
+        3 => Op::CheckNotExists {
             path,
             version: number.cast_signed() % 3 - 1,
         },
@@ -272,4 +262,16 @@ fn one_transaction_removes_at_most_100_000_znodes() {
         [Some(Error::Ok), Some(Error::NotEmpty)]
     );
     assert_eq!(state.extended(vec![remove("/a", u32::MAX)]).0, [None]);
+}
+
+#[test]
+fn an_extended_write_with_a_sequence_number_is_refused_before_it_reaches_the_log() {
+    let mut alone = TestCluster::new(1, |_| {});
+    alone.connect(0, ConnId(1), "");
+    let once = Request::Once(Once {
+        number: 1,
+        answered: 0,
+        change: request::Change::One(ensure("/a", CreateMode::Persistent)),
+    });
+    assert_eq!(alone.ask(0, ConnId(1), once), Err(Error::Unimplemented));
 }

@@ -459,6 +459,10 @@ fn typed_op(op: &Op) -> String {
         }
         Op::SetAcl { path, acl, .. } => format!("setAcl {path} {}", acl::text(acl)),
         Op::Check { path, version } => format!("check {path} {version}"),
+        Op::CreateIfNotExists { path, .. } => format!("createIfNotExists {path}"),
+        Op::CheckNotExists { path, version } => format!("checkNotExists {path} {version}"),
+        Op::RemoveRecursive { path, .. } => format!("deleteall {path}"),
+        Op::Invalid => "invalid".into(),
     }
 }
 
@@ -480,10 +484,7 @@ pub(crate) fn command_label(command: &LogCommand) -> String {
             WriteRequest::Once(once) => typed_change(&once.change),
         },
         LogCommand::RaiseLevel { .. } => "raise-level".to_owned(),
-        LogCommand::ExtendedWrite { operations, .. } => {
-            format!("multi {}", operations.parts().len())
-        }
-        _ => "?".to_owned(),
+        LogCommand::EndSession { .. } => "end-session".to_owned(),
     }
 }
 

@@ -230,9 +230,6 @@ impl Clients {
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
             NodeRequest::Standard(request) => request,
-            NodeRequest::Write(operations) => {
-                return self.write(conn, attachment, tag, &operations, replica);
-            }
             NodeRequest::Resume { request, seen } => {
                 return self.wait(
                     conn,

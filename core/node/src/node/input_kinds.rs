@@ -93,7 +93,7 @@ mod tests {
 
     use super::*;
     use crate::base::id::ConnId;
-    use crate::request::{Batch, Op, Operation};
+    use crate::request::{Op, Request};
 
     #[test]
     fn a_kind_is_missing_until_it_is_sent() {
@@ -108,11 +108,8 @@ mod tests {
 
     #[test]
     fn each_part_of_a_request_counts() {
-        let parts = vec![
-            Operation::Standard(Op::delete("/a", -1)),
-            Operation::Invalid,
-        ];
-        let request = NodeRequest::Write(Batch::Multi(parts));
+        let parts = vec![Op::delete("/a", -1), Op::Invalid];
+        let request = NodeRequest::from(Request::Multi(parts));
         let mut sent = InputKinds::default();
         sent.insert(&NodeInput::client(ConnId(1), 0, request));
         let all = InputKinds::default().missing();

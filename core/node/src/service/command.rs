@@ -14,9 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::members::{self, Configuration};
-use crate::request::{
-    self, Acl, Batch, Error, EventKind, Identity, Once, Op, Operation, Password, Reconfig, Response,
-};
+use crate::request::{Acl, Error, EventKind, Identity, Once, Op, Password, Reconfig, Response};
 use crate::service::stored::StoredStat;
 
 /// A client connection, as the whole cluster names it.
@@ -125,20 +123,6 @@ pub enum LogCommand {
         /// The new level.
         level: u32,
     },
-    /// Like `Write`, for a request that may contain any operation.
-    #[serde(skip)]
-    ExtendedWrite {
-        /// The session.
-        session: SessionId,
-        /// The index of the entry that attached the connection.
-        epoch: Index,
-        /// The number of the request, counted together with those in `Write`.
-        number: u64,
-        /// The identities of the connection when the request arrived.
-        ids: Vec<Identity>,
-        /// The operations.
-        operations: Batch<Operation>,
-    },
     /// Revokes a session for an administrator. The command
     /// runs once for each origin.
     // See docs/design-rules.md#session-leases.
@@ -158,12 +142,6 @@ impl LogCommand {
     pub(crate) const fn write_id(&self) -> Option<(SessionId, Index, u64)> {
         match *self {
             Self::Write {
-                session,
-                epoch,
-                number,
-                ..
-            }
-            | Self::ExtendedWrite {
                 session,
                 epoch,
                 number,
@@ -275,12 +253,14 @@ impl WriteRequest {
         match self {
             Self::Op(op) => slice::from_ref(op),
             Self::Multi(ops) => ops,
-            Self::Once(once) => match &once.change {
-                request::Change::One(op) => slice::from_ref(op),
-                request::Change::All(ops) => ops,
-            },
+            Self::Once(once) => once.change.ops(),
             Self::Close | Self::Reconfig(_) => &[],
         }
+    }
+
+    /// Whether it has an operation that ZooKeeper lacks.
+    pub(crate) fn has_extension(&self) -> bool {
+        self.operations().iter().any(Op::is_extension)
     }
 }
 

@@ -16,8 +16,7 @@ use crate::base::time::Time;
 use crate::config::SALTED_PASSWORDS_LEVEL;
 use crate::members::Configuration;
 use crate::request::{
-    self, Acl, Batch, Error, Identity, List, Listed, Once, Operation, Password, Read, ReadKind,
-    Response,
+    self, Acl, Error, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
 };
 use crate::service::acl;
 use crate::service::command::{
@@ -86,7 +85,6 @@ pub(crate) struct Constants {
 /// A client's write, in each form that a log entry can give it.
 enum Write<'a> {
     Plain(&'a WriteRequest),
-    Extended(&'a Batch<Operation>),
     /// Operations borrowed from the log, and memory for the path of their first change.
     Borrowed(&'a ZnodeOps<'a>, String),
 }
@@ -201,16 +199,6 @@ impl Machine {
             } => {
                 let attachment = (session, epoch, number);
                 self.write(moment, attachment, ids, Write::Plain(request), changes)
-            }
-            &LogCommand::ExtendedWrite {
-                session,
-                epoch,
-                number,
-                ref ids,
-                ref operations,
-            } => {
-                let write = Write::Extended(operations);
-                self.write(moment, (session, epoch, number), ids, write, changes)
             }
             &LogCommand::RaiseLevel { level } => {
                 self.raise_level(level);
@@ -561,10 +549,6 @@ impl Machine {
                     ZnodeOps::Multi(ops) => Ok(transaction.znode_multi(ops)),
                 }
             }
-            Write::Extended(operations) => {
-                let transaction = self.transaction(moment, session, ids, changes);
-                transaction.operations(operations)
-            }
             Write::Plain(WriteRequest::Op(op)) => {
                 self.transaction(moment, session, ids, changes).op(op)
             }
@@ -651,7 +635,7 @@ impl Machine {
             Recall::Answered(result) => result,
             Recall::Forgotten => Err(Error::OutcomeUnknown),
             Recall::New => {
-                let mut transaction = self.transaction(moment, session, ids, changes);
+                let transaction = self.transaction(moment, session, ids, changes);
                 let result = match &once.change {
                     request::Change::One(op) => transaction.op(op),
                     request::Change::All(ops) => Ok(transaction.multi(ops)),

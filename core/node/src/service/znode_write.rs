@@ -1,4 +1,4 @@
-//! A `Command::Write` that changes znodes, borrowed from the log. It is only another way to decode
+//! A `LogCommand::Write` that changes znodes, borrowed from the log. It is only another way to decode
 //! the command: `Transaction` runs the operations of both forms as a [`ZnodeOp`].
 
 use alloc::borrow::Cow;
@@ -57,6 +57,26 @@ pub(crate) enum ZnodeOp<'a> {
         path: &'a str,
         version: i32,
     },
+    #[serde(skip)]
+    CreateIfNotExists {
+        path: &'a str,
+        data: Option<&'a [u8]>,
+        acl: AskedAcl<'a>,
+        mode: CreateMode,
+        stat: bool,
+    },
+    #[serde(skip)]
+    CheckNotExists {
+        path: &'a str,
+        version: i32,
+    },
+    #[serde(skip)]
+    RemoveRecursive {
+        path: &'a str,
+        limit: u32,
+    },
+    #[serde(skip)]
+    Invalid,
 }
 
 /// The ACL of a create. Most are open, which takes no allocation to decode or to check.
@@ -79,7 +99,9 @@ impl ZnodeOp<'_> {
     /// The path, if the operation changes its parent too.
     pub(crate) const fn child(&self) -> Option<&str> {
         match self {
-            Self::Create { path, .. } | Self::Delete { path, .. } => Some(path),
+            Self::Create { path, .. }
+            | Self::CreateIfNotExists { path, .. }
+            | Self::Delete { path, .. } => Some(path),
             _ => None,
         }
     }
@@ -117,6 +139,22 @@ impl<'a> From<&'a Op> for ZnodeOp<'a> {
                 version: *version,
             },
             &Op::Check { ref path, version } => Self::Check { path, version },
+            Op::CreateIfNotExists {
+                path,
+                data,
+                acl,
+                mode,
+                stat,
+            } => Self::CreateIfNotExists {
+                path,
+                data: data.as_deref(),
+                acl: AskedAcl::of(acl),
+                mode: *mode,
+                stat: *stat,
+            },
+            &Op::CheckNotExists { ref path, version } => Self::CheckNotExists { path, version },
+            &Op::RemoveRecursive { ref path, limit } => Self::RemoveRecursive { path, limit },
+            Op::Invalid => Self::Invalid,
         }
     }
 }

@@ -2,6 +2,7 @@
 //! members of an earlier release can read it.
 
 use alloc::vec::Vec;
+use core::slice;
 
 use bytes::Bytes;
 use otterkeeper_protocol::wire::modifier::{self, Modifier};
@@ -11,7 +12,7 @@ use super::codec::{decoded, encoded};
 use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::config::FEATURE_LEVEL;
-use crate::request::{Batch, NodeRequest, Operation, Request};
+use crate::request::Op;
 use crate::service::command::{LogCommand, Origin, WriteRequest};
 
 /// The commands that version 2 adds.
@@ -38,27 +39,10 @@ const VERSION_3: format::Format = format::Format {
 pub fn encode_log_command(command: &LogCommand) -> Bytes {
     let stored = match *command {
         LogCommand::RaiseLevel { level } => Version2::RaiseLevel(level),
-        LogCommand::ExtendedWrite {
-            session,
-            epoch,
-            number,
-            ref ids,
-            ref operations,
-        } => {
-            let (request, modifiers) = modifier::split(NodeRequest::Write(operations.clone()));
-            let request = match request {
-                Request::Write(op) => WriteRequest::Op(op),
-                Request::Multi(ops) => WriteRequest::Multi(ops),
-                _ => unreachable!("a write is stored as a write"),
-            };
-            let write = LogCommand::Write {
-                session,
-                epoch,
-                number,
-                ids: ids.clone(),
-                request,
-            };
-            Version2::ExtendedWrite(write, modifiers)
+        LogCommand::Write { ref request, .. } if request.has_extension() => {
+            let mut write = command.clone();
+            let modifiers = modified_ops(&mut write).map(modifier::split_ops);
+            Version2::ExtendedWrite(write, modifiers.unwrap_or_default())
         }
         LogCommand::EndSession {
             origin,
@@ -91,44 +75,30 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
         Ok(Version2::RaiseLevel(level @ ..=FEATURE_LEVEL)) => {
             Some(LogCommand::RaiseLevel { level })
         }
-        Ok(Version2::ExtendedWrite(write, modifiers)) => extended_write(write, modifiers),
+        Ok(Version2::ExtendedWrite(mut write, modifiers)) => {
+            let joined = modified_ops(&mut write).map(|ops| modifier::join_ops(ops, &modifiers));
+            joined.map(|()| write)
+        }
         _ => None,
     };
     // A later release may have written it, so it is not reported as damage.
     command.ok_or(WireError::Version(format::DIRECTIVE.version))
 }
 
-/// Joins a stored write and its modifiers. Returns `None` if the command is not a write.
-pub(crate) fn extended_write(
-    write: LogCommand,
-    mut modifiers: Vec<Modifier>,
-) -> Option<LogCommand> {
-    let LogCommand::Write {
-        session,
-        epoch,
-        number,
-        ids,
-        request,
-    } = write
-    else {
+/// The operations that the modifiers of a write belong to. `None` if the command is not a write.
+///
+/// Version 2 defines modifiers only for plain writes and transactions, and every member reads any
+/// other request as an invalid operation. The request is therefore replaced by one.
+fn modified_ops(command: &mut LogCommand) -> Option<&mut [Op]> {
+    let LogCommand::Write { request, .. } = command else {
         return None;
     };
-    // With no modifiers at all, the request would count as standard.
-    modifiers.push(Modifier::Plain);
-    let request = match request {
-        WriteRequest::Op(op) => Some(modifier::join(Request::Write(op), modifiers)),
-        WriteRequest::Multi(ops) => Some(modifier::join(Request::Multi(ops), modifiers)),
-        _ => None,
-    };
-    let operations = match request {
-        Some(NodeRequest::Write(operations)) => operations,
-        _ => Batch::One(Operation::Invalid),
-    };
-    Some(LogCommand::ExtendedWrite {
-        session,
-        epoch,
-        number,
-        ids,
-        operations,
-    })
+    if !matches!(request, WriteRequest::Op(_) | WriteRequest::Multi(_)) {
+        *request = WriteRequest::Op(Op::Invalid);
+    }
+    match request {
+        WriteRequest::Op(op) => Some(slice::from_mut(op)),
+        WriteRequest::Multi(ops) => Some(ops),
+        WriteRequest::Close | WriteRequest::Reconfig(_) | WriteRequest::Once(_) => None,
+    }
 }

@@ -627,6 +627,11 @@ fn op_fields(op: &Op) -> Fields {
             version: any(*version),
             ..fields_at(OpName::Check, path)
         },
+        // Frames have no name for these, so a server would refuse the request.
+        Op::CreateIfNotExists { .. }
+        | Op::CheckNotExists { .. }
+        | Op::RemoveRecursive { .. }
+        | Op::Invalid => Fields::default(),
     }
 }
 

@@ -95,7 +95,7 @@ pub(crate) fn encode_identities(ids: &[Identity]) -> Vec<u8> {
 
 /// Encodes a `LogCommand::Write` at the end of `room`, and takes it from there. Commands that
 /// follow each other share their memory: they also leave the log one after another. `ids` are the
-/// encoded identities of the client.
+/// encoded identities of the client. The request must have no extension.
 pub(crate) fn encode_write(
     (session, epoch, number): (SessionId, Index, u64),
     ids: &[u8],

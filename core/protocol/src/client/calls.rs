@@ -33,6 +33,13 @@ impl Client {
         if never || matches!(request, Request::Connect(_)) {
             let outcome = Outcome::Unsent;
             self.tell(Event::Done { id, outcome }, out);
+        } else if request.has_extension() {
+            // No frame can carry it, and `Once` cannot store it.
+            let outcome = Outcome::Answered(Reply {
+                zxid: self.last_zxid,
+                result: Err(Error::Unimplemented),
+            });
+            self.tell(Event::Done { id, outcome }, out);
         } else {
             if let Request::AddWatch { path, .. } = &request {
                 self.cancel_removal(path);

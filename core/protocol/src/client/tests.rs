@@ -269,6 +269,22 @@ fn pauses_grow_to_their_limit() {
 }
 
 #[test]
+fn an_extended_operation_is_refused_without_being_sent() {
+    let mut bench = Bench::attached();
+    let (path, limit) = ("/a".into(), 1);
+    bench.call(
+        1,
+        Request::Multi([Op::RemoveRecursive { path, limit }].into()),
+    );
+    assert_eq!(bench.sent(), []);
+    let reply = Reply {
+        zxid: bench.client.last_zxid,
+        result: Err(Error::Unimplemented),
+    };
+    assert_eq!(bench.events(), [done(1, Outcome::Answered(reply))]);
+}
+
+#[test]
 fn calls_wait_for_the_session_and_are_sent_in_order() {
     let mut bench = Bench::new(ClientConfig::new(1));
     bench.call(1, delete());

@@ -3,8 +3,8 @@
 
 use crate::base::id::SessionId;
 use crate::request::{
-    Batch, Change, Connect, CreateMode, NodeRequest, Op, Operation, Query, Read, ReadKind,
-    Reconfig, Request, SetWatches, Subject, WatchMode,
+    Batch, Change, Connect, CreateMode, NodeRequest, Op, Query, Read, ReadKind, Reconfig, Request,
+    SetWatches, Subject, WatchMode,
 };
 
 macro_rules! kinds {
@@ -59,10 +59,6 @@ impl RequestKinds {
     pub fn insert(&mut self, request: &NodeRequest) {
         match request {
             NodeRequest::Standard(request) => self.request(request),
-            NodeRequest::Write(batch) => {
-                self.set_if(matches!(batch, Batch::Multi(_)), RequestKind::ExtendedMulti);
-                batch.parts().iter().for_each(|part| self.operation(part));
-            }
             NodeRequest::Read(batch) => {
                 let is_multi = matches!(batch, Batch::Multi(_));
                 self.set_if(is_multi, RequestKind::ExtendedMultiRead);
@@ -133,6 +129,7 @@ impl RequestKinds {
 
     fn multi(&mut self, ops: &[Op]) {
         self.set(RequestKind::Multi);
+        self.set_if(ops.iter().any(Op::is_extension), RequestKind::ExtendedMulti);
         ops.iter().for_each(|op| self.op(op));
     }
 
@@ -152,17 +149,11 @@ impl RequestKinds {
             Op::SetData { .. } => RequestKind::SetData,
             Op::SetAcl { .. } => RequestKind::SetAcl,
             Op::Check { .. } => RequestKind::Check,
+            Op::CreateIfNotExists { .. } => RequestKind::CreateIfNotExists,
+            Op::CheckNotExists { .. } => RequestKind::CheckNotExists,
+            Op::RemoveRecursive { .. } => RequestKind::RemoveRecursive,
+            Op::Invalid => RequestKind::InvalidOperation,
         });
-    }
-
-    const fn operation(&mut self, operation: &Operation) {
-        match operation {
-            Operation::Standard(op) => self.op(op),
-            Operation::CreateIfNotExists { .. } => self.set(RequestKind::CreateIfNotExists),
-            Operation::CheckNotExists { .. } => self.set(RequestKind::CheckNotExists),
-            Operation::RemoveRecursive { .. } => self.set(RequestKind::RemoveRecursive),
-            Operation::Invalid => self.set(RequestKind::InvalidOperation),
-        }
     }
 
     const fn read(&mut self, read: &Read) {

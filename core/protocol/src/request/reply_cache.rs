@@ -23,8 +23,14 @@ pub fn reply_bytes(results: impl Iterator<Item = (usize, bool)>) -> u64 {
 /// An upper bound on the size of the reply to these operations.
 pub(crate) fn most_reply_bytes(ops: &[Op]) -> u64 {
     reply_bytes(ops.iter().map(|op| match op {
-        Op::Create { path, .. } => (path.len() + SEQUENCE_BYTES, true),
+        Op::Create { path, .. } | Op::CreateIfNotExists { path, .. } => {
+            (path.len() + SEQUENCE_BYTES, true)
+        }
         Op::SetData { .. } | Op::SetAcl { .. } => (0, true),
-        Op::Delete { .. } | Op::Check { .. } => (0, false),
+        Op::Delete { .. }
+        | Op::Check { .. }
+        | Op::CheckNotExists { .. }
+        | Op::RemoveRecursive { .. }
+        | Op::Invalid => (0, false),
     }))
 }

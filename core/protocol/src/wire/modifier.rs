@@ -1,14 +1,13 @@
 //! How commands and traces store the operations that ZooKeeper lacks: as a standard request, and a
 //! list with one modifier for each of its parts.
-//!
-//! This module is public only for the node's codecs, and may change in any version.
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::{iter, mem, slice};
 
 use serde::{Deserialize, Serialize};
 
-use crate::request::{Batch, NodeRequest, Op, Operation, Query, Read, ReadKind, Request};
+use crate::request::{Batch, NodeRequest, Op, Query, Read, ReadKind, Request};
 
 /// Modifiers are stored by position, so new ones go last.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -21,19 +20,15 @@ pub enum Modifier {
     Resume { seen: u32 },
 }
 
-/// The stored form of a request. A standard request has no modifiers.
+/// The stored form of a request. One that a client frame can carry has no modifiers.
 pub fn split(request: NodeRequest) -> (Request, Vec<Modifier>) {
     match request {
+        NodeRequest::Standard(mut request) if request.has_extension() => {
+            let modifiers = split_ops(ops_mut(&mut request));
+            (request, modifiers)
+        }
         NodeRequest::Standard(request) => (request, Vec::new()),
         NodeRequest::Resume { request, seen } => (request, [Modifier::Resume { seen }].into()),
-        NodeRequest::Write(Batch::One(operation)) => {
-            let (op, modifier) = split_operation(operation);
-            (Request::Write(op), [modifier].into())
-        }
-        NodeRequest::Write(Batch::Multi(operations)) => {
-            let (ops, modifiers) = operations.into_iter().map(split_operation).unzip();
-            (Request::Multi(ops), modifiers)
-        }
         NodeRequest::Read(Batch::One(query)) => {
             let (read, modifier) = split_query(&query);
             (Request::Read(read), [modifier].into())
@@ -46,34 +41,58 @@ pub fn split(request: NodeRequest) -> (Request, Vec<Modifier>) {
 }
 
 /// The opposite of [`split`]. Missing modifiers count as plain.
-pub fn join(request: Request, modifiers: Vec<Modifier>) -> NodeRequest {
-    if modifiers.is_empty() {
+pub fn join(request: Request, modifiers: &[Modifier]) -> NodeRequest {
+    let Some(&first) = modifiers.first() else {
         return NodeRequest::Standard(request);
-    }
-    let mut modifiers = modifiers.into_iter();
-    let mut next = || modifiers.next().unwrap_or(Modifier::Plain);
-    match request {
-        Request::Write(op) => NodeRequest::Write(Batch::One(operation(op, next()))),
-        Request::Multi(ops) => {
-            let ops = ops.into_iter().map(|op| operation(op, next()));
-            NodeRequest::Write(Batch::Multi(ops.collect()))
+    };
+    match (request, first) {
+        (Request::Read(read), _) => NodeRequest::Read(Batch::One(join_query(read, first))),
+        (Request::MultiRead(reads), _) => {
+            let modifiers = modifiers
+                .iter()
+                .copied()
+                .chain(iter::repeat(Modifier::Plain));
+            let queries =
+                iter::zip(reads, modifiers).map(|(read, modifier)| join_query(read, modifier));
+            NodeRequest::Read(Batch::Multi(queries.collect()))
         }
-        Request::Read(read) => NodeRequest::Read(Batch::One(query(read, next()))),
-        Request::MultiRead(reads) => {
-            let reads = reads.into_iter().map(|read| query(read, next()));
-            NodeRequest::Read(Batch::Multi(reads.collect()))
+        (request, Modifier::Resume { seen }) => NodeRequest::Resume { request, seen },
+        (mut request, _) => {
+            join_ops(ops_mut(&mut request), modifiers);
+            NodeRequest::Standard(request)
         }
-        Request::Once(_) | Request::Close => NodeRequest::Write(Batch::One(Operation::Invalid)),
-        request => match next() {
-            Modifier::Resume { seen } => NodeRequest::Resume { request, seen },
-            _ => NodeRequest::Standard(request),
-        },
     }
 }
 
-fn operation(op: Op, modifier: Modifier) -> Operation {
+/// Replaces each operation by its stored form, and returns their modifiers.
+pub fn split_ops(ops: &mut [Op]) -> Vec<Modifier> {
+    let split = |op: &mut Op| {
+        let (stored, modifier) = split_op(mem::replace(op, Op::Invalid));
+        *op = stored;
+        modifier
+    };
+    ops.iter_mut().map(split).collect()
+}
+
+/// The opposite of [`split_ops`]. Missing modifiers count as plain.
+pub fn join_ops(ops: &mut [Op], modifiers: &[Modifier]) {
+    for (op, modifier) in iter::zip(ops, modifiers) {
+        *op = join_op(mem::replace(op, Op::Invalid), *modifier);
+    }
+}
+
+fn ops_mut(request: &mut Request) -> &mut [Op] {
+    match request {
+        Request::Write(op) => slice::from_mut(op),
+        Request::Multi(ops) => ops,
+        Request::Once(once) => once.change.ops_mut(),
+        _ => &mut [],
+    }
+}
+
+fn join_op(op: Op, modifier: Modifier) -> Op {
     match (op, modifier) {
-        (op, Modifier::Plain) => Operation::Standard(op),
+        (op, Modifier::Plain) => op,
         (
             Op::Create {
                 path,
@@ -83,7 +102,7 @@ fn operation(op: Op, modifier: Modifier) -> Operation {
                 stat,
             },
             Modifier::CreateIfNotExists,
-        ) => Operation::CreateIfNotExists {
+        ) => Op::CreateIfNotExists {
             path,
             data,
             acl,
@@ -91,19 +110,23 @@ fn operation(op: Op, modifier: Modifier) -> Operation {
             stat,
         },
         (Op::Check { path, version }, Modifier::CheckNotExists) => {
-            Operation::CheckNotExists { path, version }
+            Op::CheckNotExists { path, version }
         }
         (Op::Delete { path, .. }, Modifier::RemoveRecursive { limit }) => {
-            Operation::RemoveRecursive { path, limit }
+            Op::RemoveRecursive { path, limit }
         }
-        _ => Operation::Invalid,
+        _ => Op::Invalid,
     }
 }
 
-fn split_operation(operation: Operation) -> (Op, Modifier) {
-    match operation {
-        Operation::Standard(op) => (op, Modifier::Plain),
-        Operation::CreateIfNotExists {
+fn split_op(op: Op) -> (Op, Modifier) {
+    match op {
+        Op::Create { .. }
+        | Op::Delete { .. }
+        | Op::SetData { .. }
+        | Op::SetAcl { .. }
+        | Op::Check { .. } => (op, Modifier::Plain),
+        Op::CreateIfNotExists {
             path,
             data,
             acl,
@@ -119,18 +142,18 @@ fn split_operation(operation: Operation) -> (Op, Modifier) {
             },
             Modifier::CreateIfNotExists,
         ),
-        Operation::CheckNotExists { path, version } => {
+        Op::CheckNotExists { path, version } => {
             (Op::Check { path, version }, Modifier::CheckNotExists)
         }
-        Operation::RemoveRecursive { path, limit } => {
+        Op::RemoveRecursive { path, limit } => {
             (Op::delete(path, -1), Modifier::RemoveRecursive { limit })
         }
         // Any modifier that does not fit its operation.
-        Operation::Invalid => (Op::delete(String::new(), -1), Modifier::CheckNotExists),
+        Op::Invalid => (Op::delete(String::new(), -1), Modifier::CheckNotExists),
     }
 }
 
-fn query(read: Read, modifier: Modifier) -> Query {
+fn join_query(read: Read, modifier: Modifier) -> Query {
     match modifier {
         Modifier::FilteredList { ephemeral } if read.kind == ReadKind::Children => {
             Query::FilteredList {

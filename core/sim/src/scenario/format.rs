@@ -220,6 +220,12 @@ fn op_text(op: &Op) -> String {
         Op::Delete { path, .. } => format!("delete {path}"),
         Op::SetAcl { path, .. } => format!("set-acl {path}"),
         Op::Check { path, .. } => format!("check {path}"),
+        Op::CreateIfNotExists { path, data, .. } => {
+            format!("create-if-not-exists {path}{}", value(data))
+        }
+        Op::CheckNotExists { path, .. } => format!("check-not-exists {path}"),
+        Op::RemoveRecursive { path, .. } => format!("remove-recursive {path}"),
+        Op::Invalid => "invalid".into(),
     }
 }
 

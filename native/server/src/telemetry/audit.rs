@@ -11,9 +11,7 @@ use std::sync::OnceLock;
 use std::time::SystemTime;
 
 use otterkeeper_node::base::id::SessionId;
-use otterkeeper_node::request::{
-    Change, CreateMode, Identity, NodeRequest, Op, Operation, Reply, Request, Response,
-};
+use otterkeeper_node::request::{CreateMode, Identity, NodeRequest, Op, Reply, Request, Response};
 use otterkeeper_node::service::acl;
 
 use super::logging::LineWriter;
@@ -64,28 +62,16 @@ impl Changed {
             Op::Delete { .. } => ("delete", None),
             Op::SetData { .. } => ("setData", None),
             Op::SetAcl { acl, .. } => ("setAcl", Some(("acl", acl::text(&acl::masked(acl))))),
-            Op::Check { .. } => return None,
+            Op::CreateIfNotExists { mode, .. } => (
+                "createIfNotExists",
+                Some(("znode_type", type_of(*mode).into())),
+            ),
+            Op::RemoveRecursive { .. } => ("removeRecursive", None),
+            Op::Check { .. } | Op::CheckNotExists { .. } | Op::Invalid => return None,
         };
         Some(Self {
             operation,
             path: op.path().to_owned(),
-            detail,
-        })
-    }
-
-    fn of_operation(operation: &Operation) -> Option<Self> {
-        let (operation, path, detail) = match operation {
-            Operation::Standard(op) => return Self::of(op),
-            Operation::CreateIfNotExists { path, mode, .. } => {
-                let detail = ("znode_type", type_of(*mode).into());
-                ("createIfNotExists", path, Some(detail))
-            }
-            Operation::RemoveRecursive { path, .. } => ("removeRecursive", path, None),
-            _ => return None,
-        };
-        Some(Self {
-            operation,
-            path: path.clone(),
             detail,
         })
     }
@@ -95,22 +81,14 @@ impl Audited {
     /// The changes of a request; `None` if it has none, or nothing is audited.
     pub(crate) fn of(request: &NodeRequest) -> Option<Self> {
         LOG.get()?;
-        let request = match request {
-            NodeRequest::Standard(request) => request,
-            NodeRequest::Write(operations) => {
-                let changes = operations.parts().iter().map(Changed::of_operation);
-                return Some(Self(changes.collect()));
-            }
-            _ => return None,
+        let NodeRequest::Standard(request) = request else {
+            return None;
         };
         let all = |ops: &[Op]| ops.iter().map(Changed::of).collect();
         Some(Self(match request {
             Request::Write(op) => vec![Changed::of(op)],
             Request::Multi(ops) => all(ops),
-            Request::Once(once) => match &once.change {
-                Change::One(op) => vec![Changed::of(op)],
-                Change::All(ops) => all(ops),
-            },
+            Request::Once(once) => all(once.change.ops()),
             Request::Reconfig(_) => vec![Some(Changed {
                 operation: "reconfig",
                 path: "/zookeeper/config".into(),

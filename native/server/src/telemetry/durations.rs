@@ -3,7 +3,7 @@
 use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 
-use otterkeeper_node::request::{self, Batch, Change, NodeRequest, Op, Request};
+use otterkeeper_node::request::{Change, NodeRequest, Op, Request};
 
 /// Upper bounds of the buckets in microseconds, with the texts that `/metrics` has for them.
 pub(crate) const BOUNDS: [(u64, &str); 13] = [
@@ -68,24 +68,17 @@ impl Operation {
 
     pub(crate) fn of(request: &NodeRequest) -> Self {
         let of_op = |op: &Op| match op {
-            Op::Create { .. } => Self::Create,
+            Op::Create { .. } | Op::CreateIfNotExists { .. } => Self::Create,
             Op::SetData { .. } => Self::Set,
-            Op::Delete { .. } => Self::Delete,
-            Op::SetAcl { .. } | Op::Check { .. } => Self::Other,
+            Op::Delete { .. } | Op::RemoveRecursive { .. } => Self::Delete,
+            Op::SetAcl { .. } | Op::Check { .. } | Op::CheckNotExists { .. } | Op::Invalid => {
+                Self::Other
+            }
         };
         let request = match request {
             NodeRequest::Standard(request) => request,
             NodeRequest::Read(_) => return Self::Read,
-            NodeRequest::Write(Batch::Multi(_)) => return Self::Multi,
-            NodeRequest::Write(Batch::One(operation)) => {
-                return match operation {
-                    request::Operation::Standard(op) => of_op(op),
-                    request::Operation::CreateIfNotExists { .. } => Self::Create,
-                    request::Operation::RemoveRecursive { .. } => Self::Delete,
-                    _ => Self::Other,
-                };
-            }
-            _ => return Self::Other,
+            NodeRequest::Resume { .. } => return Self::Other,
         };
         match request {
             Request::Read(_) | Request::MultiRead(_) | Request::List(_) => Self::Read,

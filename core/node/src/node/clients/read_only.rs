@@ -85,7 +85,6 @@ impl Clients {
             NodeRequest::Read(queries) => {
                 return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
             }
-            _ => return self.wait(conn, tag, answered(Err(refusal)), replica),
         };
         let pending = match request {
             Request::WhoAmI => PendingReply::Known(Ok(ids.named())),

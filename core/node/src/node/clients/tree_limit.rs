@@ -186,6 +186,9 @@ impl Growth {
         match op {
             Op::Create {
                 path, acl, mode, ..
+            }
+            | Op::CreateIfNotExists {
+                path, acl, mode, ..
             } => self.create(path, op.data_len(), acl, *mode, tree),
             Op::SetData { path, .. } => {
                 let old = data_len(path, tree).unwrap_or(0);
@@ -196,18 +199,14 @@ impl Growth {
                 let freed = data_len(path, tree).map(|len| (path.clone(), path.len() + len));
                 self.deleted.extend(freed);
             }
-            Op::Check { .. } => {}
+            Op::Check { .. }
+            | Op::CheckNotExists { .. }
+            | Op::RemoveRecursive { .. }
+            | Op::Invalid => {}
         }
     }
 
-    pub(super) fn create(
-        &mut self,
-        path: &str,
-        len: usize,
-        acl: &[Acl],
-        mode: CreateMode,
-        tree: &Tree,
-    ) {
+    fn create(&mut self, path: &str, len: usize, acl: &[Acl], mode: CreateMode, tree: &Tree) {
         let is_sequential = mode.is_sequential();
         // Clients that make sure of a path expect `NodeExists`.
         let exists = !is_sequential && data_len(path, tree).is_some_and(|old| old >= len);

@@ -9,7 +9,6 @@ use bytes::Bytes;
 use super::Clients;
 use super::commands::CommandOrigin;
 use super::conn::ConnState;
-use super::proposal::Proposal;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
 use crate::config::SHORT_REQUEST_BYTES;
@@ -26,7 +25,7 @@ const NEW_MEMBERS: usize = 8;
 
 /// Whether a request of this length exceeds a limit. Only data may make it long: a million operations would hold up every
 /// member for a second, and snapshot parts repeat paths.
-fn is_too_long(request: &impl Proposal, length: usize, replica: &Replica) -> bool {
+fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool {
     let beside_data = || length.saturating_sub(request.data_len());
     let short = SHORT_REQUEST_BYTES as usize;
     (replica.config.request_limit() as usize) < length || short < length && short < beside_data()
@@ -38,7 +37,7 @@ impl Clients {
         conn: ConnId,
         attachment: (SessionId, Index),
         tag: u64,
-        request: &impl Proposal,
+        request: &WriteRequest,
         replica: &mut Replica,
     ) {
         match self.accept_write(conn, attachment, tag, request, replica) {
@@ -148,7 +147,7 @@ impl Clients {
         conn: ConnId,
         (session, epoch): (SessionId, Index),
         tag: u64,
-        request: &impl Proposal,
+        request: &WriteRequest,
         replica: &Replica,
     ) -> Result<(u64, Bytes), Failure> {
         if !request.is_supported_at(replica.machine.features()) {

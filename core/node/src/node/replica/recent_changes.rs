@@ -11,8 +11,7 @@ use crate::base::cow_deque::CowDeque;
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    ChangeKind, ChangeRecord, Error, EventKind, Identity, Moment, Op, Operation, Response,
-    SessionStatus,
+    ChangeKind, ChangeRecord, Error, EventKind, Identity, Moment, Op, Response, SessionStatus,
 };
 use crate::service::acl;
 use crate::service::command::{Applied, Change, IdleSession, LogCommand, WriteRequest};
@@ -98,8 +97,7 @@ impl RecentChanges {
         changes: &[Change],
     ) {
         let (session, ids) = match command {
-            LogCommand::Write { session, ids, .. }
-            | LogCommand::ExtendedWrite { session, ids, .. } => (*session, ids.as_slice()),
+            LogCommand::Write { session, ids, .. } => (*session, ids.as_slice()),
             _ => (SessionId(0), &[][..]),
         };
         let ids: Arc<[Identity]> = ids.iter().map(acl::named).collect();
@@ -324,7 +322,6 @@ fn ended_sessions(
 fn is_request(command: &LogCommand) -> bool {
     match command {
         LogCommand::Write { request, .. } => !matches!(request, WriteRequest::Close),
-        LogCommand::ExtendedWrite { .. } => true,
         _ => false,
     }
 }
@@ -335,21 +332,12 @@ fn acls_set(command: &LogCommand, result: &Result<Response, Error>, mut set: imp
         Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),
         result => result.is_ok(),
     };
-    let mut visit = |op: &Op| {
-        if succeeded && let Op::SetAcl { path, .. } = op {
-            set(path);
-        }
-    };
-    match command {
-        LogCommand::Write { request, .. } => request.operations().iter().for_each(visit),
-        LogCommand::ExtendedWrite { operations, .. } => {
-            for operation in operations.parts() {
-                if let Operation::Standard(op) = operation {
-                    visit(op);
-                }
+    if succeeded && let LogCommand::Write { request, .. } = command {
+        for op in request.operations() {
+            if let Op::SetAcl { path, .. } = op {
+                set(path);
             }
         }
-        _ => {}
     }
 }
 

@@ -4,9 +4,7 @@
 //! `FinalRequestProcessor` and `NIOServerCnxn`. Those of the extensions come from the manual.
 
 use super::*;
-use crate::request::{
-    Batch, Change, List, NodeRequest, Once, Operation, Query, Subject, WatchMode,
-};
+use crate::request::{Batch, Change, List, NodeRequest, Once, Op, Query, Subject, WatchMode};
 use crate::service::acl;
 
 /// The permissions that a znode is given in turn.
@@ -49,11 +47,11 @@ fn check_with(needs: Needs, mut is_allowed: impl FnMut(&mut Alone, ConnId, ConnI
         .flat_map(|parent| SINGLE.map(|own| [*parent, own]))
     {
         let (path, limit) = ("/p".into(), 10);
-        let mut reset = vec![Operation::RemoveRecursive { path, limit }];
+        let mut reset = vec![Op::RemoveRecursive { path, limit }];
         let acls = [set_acl("/p", granted[0]), set_acl("/p/z", granted[1])];
         let tree = [op("create /p"), op("create /p/z")].into_iter().chain(acls);
-        reset.extend(tree.map(Operation::Standard));
-        let reset = NodeRequest::Write(Batch::Multi(reset));
+        reset.extend(tree);
+        let reset = NodeRequest::from(Request::Multi(reset));
         assert!(succeeds(&mut alone, superuser, reset));
         alone.heard.clear();
         let suffices = |(needs, has): (&str, &str)| {
@@ -87,8 +85,6 @@ fn check(request: impl Into<NodeRequest>, needs: Needs) {
 fn check_write(op: Op, needs: Needs) {
     check(Request::Write(op.clone()), needs);
     check(Request::Multi(vec![op.clone()]), needs);
-    let extended = Batch::One(Operation::Standard(op.clone()));
-    check(NodeRequest::Write(extended), needs);
     let mut number = 0;
     check_with(needs, |alone, client, _| {
         number += 1;
@@ -190,8 +186,8 @@ fn of_events() {
 
 #[test]
 fn of_clickhouse_keepers_extensions() {
-    let one = |operation| NodeRequest::Write(Batch::One(operation));
-    let create = Operation::CreateIfNotExists {
+    let one = |operation| NodeRequest::from(Request::Write(operation));
+    let create = Op::CreateIfNotExists {
         path: "/p/z".into(),
         data: None,
         acl: vec![Acl::open()],
@@ -200,12 +196,12 @@ fn of_clickhouse_keepers_extensions() {
     };
     check(one(create), ["c", ANY]);
     let (path, limit) = ("/p/z".into(), 1);
-    check(one(Operation::RemoveRecursive { path, limit }), ["d", "d"]);
+    check(one(Op::RemoveRecursive { path, limit }), ["d", "d"]);
     let (path, limit) = ("/p".into(), 2);
-    check(one(Operation::RemoveRecursive { path, limit }), ["d", "d"]);
+    check(one(Op::RemoveRecursive { path, limit }), ["d", "d"]);
     // As for `check`. Keeper itself needs the permission on the parent instead.
     let (path, version) = ("/p/z".into(), 7);
-    check(one(Operation::CheckNotExists { path, version }), [ANY, "r"]);
+    check(one(Op::CheckNotExists { path, version }), [ANY, "r"]);
     for (ephemeral, needs) in [(false, ["r", "r"]), (true, ["r", ANY])] {
         let list = Query::FilteredList {
             path: "/p".into(),

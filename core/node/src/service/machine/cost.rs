@@ -3,7 +3,7 @@
 use super::Machine;
 use super::transaction::MAX_REMOVED;
 use crate::base::id::SessionId;
-use crate::request::{Op, Operation};
+use crate::request::Op;
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::service::path;
 use crate::service::znode_write::ZnodeOp;
@@ -67,8 +67,8 @@ impl Machine {
                 self.tree.ephemerals(session),
             )
         };
-        let below = |operation: &Operation| match operation {
-            Operation::RemoveRecursive { path, limit } => {
+        let below = |op: &Op| match op {
+            Op::RemoveRecursive { path, limit } => {
                 3 * self.tree.count_below(path).min((*limit).into())
             }
             _ => 0,
@@ -94,16 +94,8 @@ impl Machine {
             LogCommand::Clean { znodes } => znodes.len() as u64,
             LogCommand::Write { request, .. } => {
                 let ops = request.operations();
+                let removed: u64 = ops.iter().map(below).sum();
                 self.with_parents(ops.len(), ops.iter().filter_map(child))
-            }
-            LogCommand::ExtendedWrite { operations, .. } => {
-                let removed: u64 = operations.parts().iter().map(below).sum();
-                let children = operations.parts().iter().filter_map(|it| match it {
-                    Operation::Standard(op) => child(op),
-                    Operation::CreateIfNotExists { path, .. } => Some(path),
-                    _ => None,
-                });
-                self.with_parents(operations.parts().len(), children)
                     + removed.min(3 * u64::from(MAX_REMOVED))
             }
             _ => 0,
@@ -113,5 +105,9 @@ impl Machine {
 
 /// The path of an operation that changes its parent too.
 fn child(op: &Op) -> Option<&str> {
-    matches!(op, Op::Create { .. } | Op::Delete { .. }).then(|| op.path())
+    matches!(
+        op,
+        Op::Create { .. } | Op::CreateIfNotExists { .. } | Op::Delete { .. }
+    )
+    .then(|| op.path())
 }

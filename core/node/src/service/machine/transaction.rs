@@ -43,6 +43,8 @@ pub(super) struct Transaction<'a> {
     /// New metadata by path, which a transaction of many operations writes at its end. Each write copies and hashes the
     /// znode's data, which a parent must not pay for every child.
     deferred: Option<BTreeMap<String, Facts>>,
+    /// What this transaction has left of [`MAX_REMOVED`].
+    removable: u32,
     /// The memory for the path of the next change.
     pub(super) spare: String,
 }
@@ -73,16 +75,21 @@ impl<'a> Transaction<'a> {
             max_depth,
             journal: None,
             deferred: None,
+            removable: MAX_REMOVED,
             spare: String::new(),
         }
     }
 
     /// Runs one operation. A failed operation changes nothing.
-    pub(super) fn op(&mut self, op: &Op) -> Result<Response, Error> {
+    pub(super) fn op(mut self, op: &Op) -> Result<Response, Error> {
+        // A parent must not be written again for each child that goes.
+        if matches!(op, Op::RemoveRecursive { .. }) {
+            return self.all(&[op.into()]).remove(0);
+        }
         self.znode_op(&op.into())
     }
 
-    /// Runs one operation, as [`Transaction::op`] does.
+    /// Runs one operation of a write or a multi.
     pub(super) fn znode_op(&mut self, op: &ZnodeOp<'_>) -> Result<Response, Error> {
         match op {
             ZnodeOp::Create {
@@ -105,6 +112,19 @@ impl<'a> Transaction<'a> {
                 self.check(path, *version)?;
                 Ok(Response::Checked)
             }
+            ZnodeOp::CreateIfNotExists {
+                path,
+                data,
+                acl,
+                mode,
+                stat,
+            } => self.create_if_not_exists(path, *data, acl, *mode, *stat),
+            ZnodeOp::CheckNotExists { path, version } => self.check_not_exists(path, *version),
+            ZnodeOp::RemoveRecursive { path, limit } => {
+                self.removable -= self.remove_subtree(path, self.removable.min(*limit))?;
+                Ok(Response::Deleted)
+            }
+            ZnodeOp::Invalid => Err(Error::BadArguments),
         }
     }
 
@@ -116,21 +136,17 @@ impl<'a> Transaction<'a> {
 
     /// Runs all operations or none, as [`Transaction::multi`] does.
     pub(super) fn znode_multi(self, ops: &[ZnodeOp<'_>]) -> Response {
-        Response::Multi(self.all(ops, |transaction, op| transaction.znode_op(op)))
+        Response::Multi(self.all(ops))
     }
 
     /// Runs the operations of a multi, and rolls them all back if one fails.
-    fn all<T>(
-        mut self,
-        ops: &[T],
-        mut run: impl FnMut(&mut Self, &T) -> Result<Response, Error>,
-    ) -> Vec<Result<Response, Error>> {
+    fn all(mut self, ops: &[ZnodeOp<'_>]) -> Vec<Result<Response, Error>> {
         let changes_before = self.changes.len();
         self.journal = Some(Vec::with_capacity(ops.len()));
         self.deferred = Some(BTreeMap::new());
         let mut results = Vec::with_capacity(ops.len());
         for op in ops {
-            let result = run(&mut self, op);
+            let result = self.znode_op(op);
             let failed = result.is_err();
             results.push(result);
             if failed {

@@ -82,7 +82,9 @@ impl StoredInput {
                 Self::ClientIdentified(conn, identity)
             }
             NodeInput::Client { conn, tag, request } => match request {
-                NodeRequest::Standard(request) => Self::Client(conn, tag, request),
+                NodeRequest::Standard(request) if !request.has_extension() => {
+                    Self::Client(conn, tag, request)
+                }
                 request => {
                     let (request, modifiers) = modifier::split(request);
                     Enclosed::Client(conn, tag, request, modifiers).seal()
@@ -222,7 +224,7 @@ fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::LongRequest => NodeInput::LongRequest,
         Enclosed::Provisional(is_on) => NodeInput::Provisional(is_on),
         Enclosed::Client(conn, tag, request, modifiers) => {
-            NodeInput::client(conn, tag, modifier::join(request, modifiers))
+            NodeInput::client(conn, tag, modifier::join(request, &modifiers))
         }
     }
 }

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use super::{MARKED_ZNODE, Rebuild, TOTALS, Totals, ZNODE, take};
 use crate::config::FEATURE_LEVEL;
 use crate::raft::message::{Entry, Payload};
-use crate::request::{Acl, Op, Operation};
+use crate::request::{Acl, Op};
 use crate::service::command::{Applied, LogCommand};
 use crate::service::machine::{Constants, Machine};
 use crate::service::path;
@@ -256,31 +256,23 @@ enum Use {
 }
 
 fn uses_of(command: &LogCommand) -> Vec<(&str, Use)> {
-    let mut uses: Vec<(&str, Use)> = match command {
-        LogCommand::Write { request, .. } => request.operations().iter().map(use_of).collect(),
-        LogCommand::ExtendedWrite { operations, .. } => operations
-            .parts()
-            .iter()
-            .filter_map(|operation| match operation {
-                Operation::Standard(op) => Some(use_of(op)),
-                Operation::CreateIfNotExists { path, .. } => Some((path, Use::Create)),
-                Operation::CheckNotExists { path, .. } => Some((path, Use::Check)),
-                Operation::RemoveRecursive { path, .. } => Some((path, Use::DeleteSubtree)),
-                _ => None,
-            })
-            .collect(),
-        _ => Vec::new(),
+    let LogCommand::Write { request, .. } = command else {
+        return Vec::new();
     };
-    uses.retain(|(path, _)| path.starts_with('/'));
-    uses
+    let uses = request
+        .operations()
+        .iter()
+        .map(|op| (op.path(), use_of(op)));
+    uses.filter(|(path, _)| path.starts_with('/')).collect()
 }
 
-fn use_of(op: &Op) -> (&str, Use) {
+const fn use_of(op: &Op) -> Use {
     match op {
-        Op::Create { path, .. } => (path, Use::Create),
-        Op::Delete { path, .. } => (path, Use::Delete),
-        Op::SetData { path, .. } | Op::SetAcl { path, .. } => (path, Use::Change),
-        Op::Check { path, .. } => (path, Use::Check),
+        Op::Create { .. } | Op::CreateIfNotExists { .. } => Use::Create,
+        Op::Delete { .. } => Use::Delete,
+        Op::RemoveRecursive { .. } => Use::DeleteSubtree,
+        Op::SetData { .. } | Op::SetAcl { .. } => Use::Change,
+        Op::Check { .. } | Op::CheckNotExists { .. } | Op::Invalid => Use::Check,
     }
 }
 

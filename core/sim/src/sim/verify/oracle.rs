@@ -118,6 +118,11 @@ impl Oracle {
             self.expirables.send(op);
             match op {
                 Op::Check { .. } | Op::SetAcl { .. } => {}
+                // The workload's clients cannot send these.
+                Op::CreateIfNotExists { .. }
+                | Op::CheckNotExists { .. }
+                | Op::RemoveRecursive { .. }
+                | Op::Invalid => {}
                 Op::Delete { path, .. } if below_queue(path).is_some() => {
                     let number = below_queue(path).and_then(parse_item);
                     number

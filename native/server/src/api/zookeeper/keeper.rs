@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use otterkeeper_node::config::EXTENSIONS_LEVEL;
 use otterkeeper_node::request::{
-    Batch, Error, NodeRequest, Op, Operation, Query, Read, ReadKind, Reply, Request, Response, Stat,
+    Batch, Error, NodeRequest, Op, Query, Read, ReadKind, Reply, Request, Response, Stat,
 };
 
 use super::decode::{self, FEATURE_FLAGS, Malformed, Refusal, op};
@@ -66,9 +66,9 @@ impl Dialect {
                 Ok(query) => Ok(NodeRequest::Read(Batch::One(query))),
                 Err(malformed) => Err(malformed.into()),
             },
-            op::CHECK_NOT_EXISTS..=op::REMOVE_RECURSIVE => parts
-                .write(op, reader)
-                .map(|it| NodeRequest::Write(Batch::One(it))),
+            op::CHECK_NOT_EXISTS..=op::REMOVE_RECURSIVE => {
+                parts.write(op, reader).map(|op| Request::Write(op).into())
+            }
             op::MULTI => parts.multi(reader).map_err(Refusal::from),
             op::MULTI_READ if self.has_flags => parts.multi_read(reader).map_err(Refusal::from),
             _ => decode::packet(frame)?.body.map(NodeRequest::from),
@@ -84,7 +84,9 @@ impl Dialect {
                 };
                 Some(Shape::Flags(READ_FLAGS | writes))
             }
-            Ok(NodeRequest::Write(Batch::Multi(_))) => Some(Shape::Multi(parts.ops)),
+            Ok(NodeRequest::Standard(request @ Request::Multi(_))) if request.has_extension() => {
+                Some(Shape::Multi(parts.ops))
+            }
             Ok(_) if op == op::MULTI_READ && self.has_flags => Some(Shape::Multi(parts.ops)),
             _ => None,
         };
@@ -136,16 +138,7 @@ struct Parts {
 impl Parts {
     fn multi(&mut self, reader: &mut Reader<'_>) -> Result<NodeRequest, Malformed> {
         let part = |op, reader: &mut Reader<'_>| self.write(op, reader).map_err(|_| Malformed);
-        let parts = decode::parts(reader, part)?;
-        if !parts.iter().all(|it| matches!(it, Operation::Standard(_))) {
-            return Ok(NodeRequest::Write(Batch::Multi(parts)));
-        }
-        // As a standard request, it works at every feature level.
-        let ops = parts.into_iter().filter_map(|part| match part {
-            Operation::Standard(op) => Some(op),
-            _ => None,
-        });
-        Ok(Request::Multi(ops.collect()).into())
+        Ok(Request::Multi(decode::parts(reader, part)?).into())
     }
 
     /// Watches in a multi-read have a feature flag of their own, which is not offered.
@@ -188,10 +181,10 @@ impl Parts {
         }
     }
 
-    fn write(&mut self, op: i32, reader: &mut Reader<'_>) -> Result<Operation, Refusal> {
+    fn write(&mut self, op: i32, reader: &mut Reader<'_>) -> Result<Op, Refusal> {
         self.ops.push(op);
         Ok(match op {
-            op::CHECK_NOT_EXISTS => Operation::CheckNotExists {
+            op::CHECK_NOT_EXISTS => Op::CheckNotExists {
                 path: reader.text()?,
                 version: reader.int()?,
             },
@@ -202,20 +195,20 @@ impl Parts {
                     acl,
                     mode,
                     stat,
-                } => Operation::CreateIfNotExists {
+                } => Op::CreateIfNotExists {
                     path,
                     data,
                     acl,
                     mode,
                     stat,
                 },
-                _ => Operation::Invalid,
+                _ => Op::Invalid,
             },
-            op::REMOVE_RECURSIVE => Operation::RemoveRecursive {
+            op::REMOVE_RECURSIVE => Op::RemoveRecursive {
                 path: reader.text()?,
                 limit: reader.int()?.cast_unsigned(),
             },
-            _ => Operation::Standard(decode::write_part(op, reader)?),
+            _ => decode::write_part(op, reader)?,
         })
     }
 }

@@ -1,6 +1,6 @@
 //! The paths that a request names, and how many bytes of data or names it moves for each.
 
-use otterkeeper_node::request::{Change, NodeRequest, Op, Operation, Read, ReadKind, Request};
+use otterkeeper_node::request::{NodeRequest, Op, Read, ReadKind, Request};
 use otterkeeper_node::service::tree::Tree;
 
 /// How many parts of a transaction or a multi-read are counted.
@@ -25,19 +25,6 @@ pub(in crate::driver) fn visit_paths(
                 visit(&read.path, read_bytes(&read, tree));
             }
         }
-        NodeRequest::Write(operations) => {
-            for operation in operations.parts().iter().take(MOST_PARTS) {
-                match operation {
-                    Operation::Standard(op) => visit(op.path(), op.data_len()),
-                    Operation::CreateIfNotExists { path, data, .. } => {
-                        visit(path, data.as_ref().map_or(0, |data| data.len()));
-                    }
-                    Operation::CheckNotExists { path, .. }
-                    | Operation::RemoveRecursive { path, .. } => visit(path, 0),
-                    _ => {}
-                }
-            }
-        }
     }
 }
 
@@ -50,10 +37,7 @@ fn visit_standard(request: &Request, tree: &Tree, visit: &mut impl FnMut(&str, u
     match request {
         Request::Write(op) => visit_ops(core::slice::from_ref(op)),
         Request::Multi(ops) => visit_ops(ops),
-        Request::Once(once) => match &once.change {
-            Change::One(op) => visit_ops(core::slice::from_ref(op)),
-            Change::All(ops) => visit_ops(ops),
-        },
+        Request::Once(once) => visit_ops(once.change.ops()),
         Request::Read(read) | Request::Latest(read) => visit(&read.path, read_bytes(read, tree)),
         Request::MultiRead(reads) => {
             for read in reads.iter().take(MOST_PARTS) {

@@ -46,6 +46,10 @@ impl Model {
 
     fn run(&mut self, zxid: u64, session: u64, op: &Op) -> bool {
         match op {
+            Op::CreateIfNotExists { .. }
+            | Op::CheckNotExists { .. }
+            | Op::RemoveRecursive { .. }
+            | Op::Invalid => unreachable!("no extension is generated"),
             Op::Create {
                 path, data, mode, ..
             } => {

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Transaction;
-use crate::request::{Acl, Batch, Error, Operation, Response};
+use crate::request::{Acl, CreateMode, Error, Response};
 use crate::service::path;
 use crate::service::znode_write::AskedAcl;
 
@@ -14,55 +14,36 @@ use crate::service::znode_write::AskedAcl;
 pub(in crate::service::machine) const MAX_REMOVED: u32 = 100_000;
 
 impl Transaction<'_> {
-    /// Runs a write that may contain any operation.
-    pub(in crate::service::machine) fn operations(
-        self,
-        operations: &Batch<Operation>,
+    pub(super) fn create_if_not_exists(
+        &mut self,
+        path: &str,
+        data: Option<&[u8]>,
+        acl: &AskedAcl<'_>,
+        mode: CreateMode,
+        stat: bool,
     ) -> Result<Response, Error> {
-        let mut removable = MAX_REMOVED;
-        let mut results = self.all(operations.parts(), |it, operation| {
-            it.operation(operation, &mut removable)
-        });
-        match operations {
-            Batch::One(_) => results.remove(0),
-            Batch::Multi(_) => Ok(Response::Multi(results)),
+        if mode.is_sequential() {
+            return Err(Error::BadArguments);
+        }
+        match self.create(path, data, acl, mode, stat) {
+            Err(Error::NodeExists) => Ok(Response::Created {
+                path: path.into(),
+                stat: None,
+            }),
+            result => result,
         }
     }
 
-    /// Runs one operation. `removable` is what this transaction has left of [`MAX_REMOVED`].
-    fn operation(&mut self, operation: &Operation, removable: &mut u32) -> Result<Response, Error> {
-        match operation {
-            Operation::Standard(op) => self.op(op),
-            Operation::CreateIfNotExists {
-                path,
-                data,
-                acl,
-                mode,
-                stat,
-            } if !mode.is_sequential() => {
-                match self.create(path, data.as_deref(), &AskedAcl::of(acl), *mode, *stat) {
-                    Err(Error::NodeExists) => Ok(Response::Created {
-                        path: path.clone(),
-                        stat: None,
-                    }),
-                    result => result,
-                }
-            }
-            Operation::CheckNotExists { path, version } => match self.check(path, *version) {
-                Ok(()) => Err(Error::NodeExists),
-                Err(Error::NoNode | Error::BadVersion) => Ok(Response::Checked),
-                Err(error) => Err(error),
-            },
-            &Operation::RemoveRecursive { ref path, limit } => {
-                *removable -= self.remove_subtree(path, limit.min(*removable))?;
-                Ok(Response::Deleted)
-            }
-            _ => Err(Error::BadArguments),
+    pub(super) fn check_not_exists(&self, path: &str, version: i32) -> Result<Response, Error> {
+        match self.check(path, version) {
+            Ok(()) => Err(Error::NodeExists),
+            Err(Error::NoNode | Error::BadVersion) => Ok(Response::Checked),
+            Err(error) => Err(error),
         }
     }
 
     /// Deletes a subtree of at most `limit` znodes, children first, and returns how many it had.
-    fn remove_subtree(&mut self, root: &str, limit: u32) -> Result<u32, Error> {
+    pub(super) fn remove_subtree(&mut self, root: &str, limit: u32) -> Result<u32, Error> {
         if !path::is_valid(root) || path::is_system(root) {
             return Err(Error::BadArguments);
         }

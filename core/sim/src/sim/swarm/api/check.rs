@@ -189,7 +189,6 @@ impl Check {
                 let query = |query: &Query| tree.query(query, user, session);
                 return Ok(Ok(Response::Multi(queries.iter().map(query).collect())));
             }
-            _ => return self.expect_write(model, request, reply),
         };
         let is_complete = matches!(
             reply.result,
@@ -382,7 +381,7 @@ fn needs_leader(request: &NodeRequest) -> bool {
                 | Request::Sync { .. }
                 | Request::Latest(_)
         ),
-        request => matches!(request, NodeRequest::Write(_)),
+        NodeRequest::Read(_) | NodeRequest::Resume { .. } => false,
     }
 }
 

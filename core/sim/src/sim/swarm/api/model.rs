@@ -11,7 +11,7 @@ use super::tree::{Change, Outcome, Transaction, Tree, parent};
 use super::user::User;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::raft::message::{Entry, Payload};
-use crate::request::{Batch, ChangeKind, Error, EventKind, NodeRequest, Once, Op, Operation};
+use crate::request::{ChangeKind, Error, EventKind, NodeRequest, Once, Op};
 use crate::request::{Request, Response};
 use crate::service::command::{LogCommand, Origin, WriteRequest};
 use crate::sim::verify::oracle::{Verdict, broken};
@@ -226,19 +226,6 @@ impl Execution<'_> {
                     self.write(session, User::of(&ids), request);
                 }
             }
-            LogCommand::ExtendedWrite {
-                session,
-                epoch,
-                number,
-                ids,
-                operations,
-            } => {
-                if self.is_next((session, epoch), number) {
-                    let user = User::of(&ids);
-                    let outcome = self.change_tree(session, user, &operations);
-                    self.answer(session, user, NodeRequest::Write(operations), outcome);
-                }
-            }
             LogCommand::Abandon { change } => {
                 if self.model.membership.abandon(change) {
                     self.hard_paths.reconfigs_abandoned += 1;
@@ -323,13 +310,7 @@ impl Execution<'_> {
         user: User,
         write: Request,
     ) -> (Request, Outcome) {
-        let ops = write.ops().unwrap_or_default().iter().cloned();
-        let mut operations = Vec::from_iter(ops.map(Operation::Standard));
-        let batch = match write {
-            Request::Write(_) => Batch::One(operations.remove(0)),
-            _ => Batch::Multi(operations),
-        };
-        let outcome = self.change_tree(session, user, &batch);
+        let outcome = self.change_tree(session, user, &write);
         (write, outcome)
     }
 
@@ -349,10 +330,10 @@ impl Execution<'_> {
         outcome
     }
 
-    fn change_tree(&mut self, session: SessionId, user: User, batch: &Batch<Operation>) -> Outcome {
+    fn change_tree(&mut self, session: SessionId, user: User, write: &Request) -> Outcome {
         let mut transaction = self.begin(session, user);
-        let outcome = transaction.write(batch);
-        if let Batch::One(Operation::Standard(op)) = batch {
+        let outcome = transaction.write(write);
+        if let Request::Write(op) = write {
             self.count_permission(op, user);
             if matches!(op, Op::SetAcl { .. }) && outcome.is_ok() {
                 self.step.acl_set = Some(op.path().into());

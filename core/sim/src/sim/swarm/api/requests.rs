@@ -15,8 +15,8 @@ use super::user::User;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::rng::Rng;
 use crate::request::{
-    Acl, Batch, Change, CreateMode, List, NodeRequest, Op, Operation, Query, Read, ReadKind,
-    Reconfig, Request, Subject, WatchKind, WatchMode,
+    Acl, Batch, Change, CreateMode, List, NodeRequest, Op, Query, Read, ReadKind, Reconfig,
+    Request, Subject, WatchKind, WatchMode,
 };
 
 const PATHS: [&str; 8] = [
@@ -36,7 +36,10 @@ impl Requests<'_> {
     pub(super) fn zookeeper(&mut self) -> NodeRequest {
         let request = match self.rng.below(100) {
             0..36 => self.change().request(),
-            36..44 => return NodeRequest::Write(self.batch(Self::operation)),
+            36..44 => match self.batch(Self::extended_op) {
+                Batch::One(op) => Request::Write(op),
+                Batch::Multi(ops) => Request::Multi(ops),
+            },
             44..50 => return NodeRequest::Read(self.batch(Self::query)),
             50..86 => Request::Read(self.read()),
             86..88 => Request::MultiRead(self.several(Self::read)),
@@ -155,25 +158,25 @@ impl Requests<'_> {
         }
     }
 
-    fn operation(&mut self) -> Operation {
+    fn extended_op(&mut self) -> Op {
         match self.rng.below(20) {
-            0..6 => Operation::CreateIfNotExists {
+            0..6 => Op::CreateIfNotExists {
                 path: self.path(),
                 data: self.data(),
                 acl: self.acl(),
                 mode: self.mode(),
                 stat: self.rng.chance(500),
             },
-            6..10 => Operation::CheckNotExists {
+            6..10 => Op::CheckNotExists {
                 path: self.path(),
                 version: self.version(),
             },
-            10..15 => Operation::RemoveRecursive {
+            10..15 => Op::RemoveRecursive {
                 path: self.path(),
                 limit: self.rng.between(1, 6) as u32,
             },
-            15 => Operation::Invalid,
-            _ => Operation::Standard(self.op()),
+            15 => Op::Invalid,
+            _ => self.op(),
         }
     }
 

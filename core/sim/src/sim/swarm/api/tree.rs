@@ -12,8 +12,8 @@ use bytes::Bytes;
 use super::user::User;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    Acl, Batch, CreateMode, Error, EventKind, List, Listed, Op, Operation, Query, Read, ReadKind,
-    Response, Stat,
+    Acl, CreateMode, Error, EventKind, List, Listed, Op, Query, Read, ReadKind, Request, Response,
+    Stat,
 };
 
 pub(super) type Outcome = Result<Response, Error>;
@@ -179,58 +179,31 @@ pub(super) struct Transaction {
 
 impl Transaction {
     /// Executes all operations or none.
-    pub(super) fn write(&mut self, batch: &Batch<Operation>) -> Outcome {
+    pub(super) fn write(&mut self, write: &Request) -> Outcome {
+        let ops = write.ops().unwrap_or_default();
         let before = self.tree.clone();
         let mut results = Vec::new();
-        for operation in batch.parts() {
-            let result = self.operation(operation);
+        for op in ops {
+            let result = self.op(op);
             if let Err(error) = result {
                 self.tree = before;
                 self.changes.clear();
                 results.fill(Err(Error::Ok));
                 results.push(Err(error));
-                results.resize(batch.parts().len(), Err(Error::RuntimeInconsistency));
+                results.resize(ops.len(), Err(Error::RuntimeInconsistency));
                 break;
             }
             results.push(result);
         }
-        match batch {
-            Batch::One(_) => results.remove(0),
-            Batch::Multi(_) => Ok(Response::Multi(results)),
+        match write {
+            Request::Write(_) => results.remove(0),
+            _ => Ok(Response::Multi(results)),
         }
     }
 
     pub(super) fn remove_ephemerals(&mut self, session: SessionId) {
         for path in Vec::from_iter(self.tree.ephemerals(session).map(String::from)) {
             self.remove(&path);
-        }
-    }
-
-    fn operation(&mut self, operation: &Operation) -> Outcome {
-        match operation {
-            Operation::Standard(op) => self.op(op),
-            Operation::CreateIfNotExists {
-                path,
-                data,
-                acl,
-                mode,
-                stat,
-            } if !mode.is_sequential() => match self.create(path, data, acl, *mode, *stat) {
-                Err(Error::NodeExists) => {
-                    let (path, stat) = (path.clone(), None);
-                    Ok(Response::Created { path, stat })
-                }
-                outcome => outcome,
-            },
-            Operation::CheckNotExists { path, version } => match self.open(path, Acl::READ) {
-                Ok(znode) if check_version(*version, znode.stat.version).is_ok() => {
-                    Err(Error::NodeExists)
-                }
-                Ok(_) | Err(Error::NoNode) => Ok(Response::Checked),
-                Err(error) => Err(error),
-            },
-            Operation::RemoveRecursive { path, limit } => self.remove_recursive(path, *limit),
-            _ => Err(Error::BadArguments),
         }
     }
 
@@ -278,6 +251,28 @@ impl Transaction {
                 check_version(*version, self.open(path, Acl::READ)?.stat.version)?;
                 Ok(Response::Checked)
             }
+            Op::CreateIfNotExists {
+                path,
+                data,
+                acl,
+                mode,
+                stat,
+            } if !mode.is_sequential() => match self.create(path, data, acl, *mode, *stat) {
+                Err(Error::NodeExists) => {
+                    let (path, stat) = (path.clone(), None);
+                    Ok(Response::Created { path, stat })
+                }
+                outcome => outcome,
+            },
+            Op::CheckNotExists { path, version } => match self.open(path, Acl::READ) {
+                Ok(znode) if check_version(*version, znode.stat.version).is_ok() => {
+                    Err(Error::NodeExists)
+                }
+                Ok(_) | Err(Error::NoNode) => Ok(Response::Checked),
+                Err(error) => Err(error),
+            },
+            Op::RemoveRecursive { path, limit } => self.remove_recursive(path, *limit),
+            Op::CreateIfNotExists { .. } | Op::Invalid => Err(Error::BadArguments),
         }
     }
 

@@ -112,6 +112,11 @@ fn wrote<'a>(
         Op::SetData { path, .. } => (path, Kind::Set),
         Op::Delete { path, .. } => (path, Kind::Delete),
         Op::SetAcl { .. } | Op::Check { .. } => return,
+        // The workload's clients cannot send these.
+        Op::CreateIfNotExists { .. }
+        | Op::CheckNotExists { .. }
+        | Op::RemoveRecursive { .. }
+        | Op::Invalid => return,
     };
     let acknowledged = match (&call.end, result) {
         (Some(CallEnd::Returned { time, .. }), Some(Ok(_))) => *time,

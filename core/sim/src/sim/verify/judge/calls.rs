@@ -627,6 +627,11 @@ impl Recorder {
             },
             // This version is that of the access control list.
             Op::SetAcl { .. } => Step::Check { key, version: None },
+            // The workload's clients cannot send these.
+            Op::CreateIfNotExists { .. }
+            | Op::CheckNotExists { .. }
+            | Op::RemoveRecursive { .. }
+            | Op::Invalid => return None,
         }])
     }
 

@@ -290,6 +290,11 @@ impl Permits {
             Op::SetData { path, .. } => (path, Acl::WRITE),
             Op::SetAcl { path, .. } => (path, Acl::ADMIN),
             Op::Delete { .. } | Op::Check { .. } => return Ok(()),
+            // The workload's clients cannot send these.
+            Op::CreateIfNotExists { .. }
+            | Op::CheckNotExists { .. }
+            | Op::RemoveRecursive { .. }
+            | Op::Invalid => return Ok(()),
         };
         let Some((place, lists)) = self.of(path) else {
             return Ok(());

@@ -5,9 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::node::View;
-use crate::request::{
-    Acl, Batch, Change, CreateMode, NodeRequest, Op, Operation, Read, Request, SetWatches,
-};
+use crate::request::{Acl, Batch, Change, CreateMode, NodeRequest, Op, Read, Request, SetWatches};
 
 /// Upper bounds on what the encoding adds to a command, and to each operation or ACL entry in it.
 const PER_COMMAND: u64 = 128;
@@ -41,12 +39,6 @@ impl Demand {
             NodeRequest::Resume { request, .. } => {
                 demand.add_request(request, view);
                 demand.is_load = true;
-            }
-            NodeRequest::Write(batch) => {
-                demand.is_write = true;
-                for operation in batch.parts() {
-                    demand.add_operation(operation, view);
-                }
             }
             NodeRequest::Read(batch) => {
                 demand.is_multi_read = matches!(batch, Batch::Multi(_));
@@ -101,33 +93,15 @@ impl Demand {
         self.watches += u64::from(read.watch);
     }
 
-    fn add_operation(&mut self, operation: &Operation, view: View<'_>) {
-        match operation {
-            Operation::Standard(op) => self.add_ops(core::slice::from_ref(op), view),
-            Operation::CreateIfNotExists {
-                path,
-                data,
-                acl,
-                mode,
-                ..
-            } => {
-                self.add_bytes(path.len());
-                self.add_create(data.as_ref(), acl, *mode);
-            }
-            Operation::CheckNotExists { path, .. } | Operation::RemoveRecursive { path, .. } => {
-                self.add_bytes(path.len());
-            }
-            // A member assumes the worst of an operation that it does not know.
-            _ => self.stores_data = true,
-        }
-    }
-
     fn add_ops(&mut self, ops: &[Op], view: View<'_>) {
         self.is_write = true;
         for op in ops {
             self.add_bytes(op.path().len());
             match op {
                 Op::Create {
+                    data, acl, mode, ..
+                }
+                | Op::CreateIfNotExists {
                     data, acl, mode, ..
                 } => self.add_create(data.as_ref(), acl, *mode),
                 Op::SetData { path, data, .. } => {
@@ -142,7 +116,11 @@ impl Demand {
                     self.grows_tree |= length > old.map_or(0, <[u8]>::len);
                 }
                 Op::SetAcl { acl, .. } => self.add_acl(acl),
-                Op::Delete { .. } | Op::Check { .. } => {}
+                Op::Delete { .. }
+                | Op::Check { .. }
+                | Op::CheckNotExists { .. }
+                | Op::RemoveRecursive { .. }
+                | Op::Invalid => {}
             }
         }
     }

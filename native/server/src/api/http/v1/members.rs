@@ -391,7 +391,7 @@ async fn new_member(
         replica: met.replica.number(),
         address,
         clients: met.clients,
-        role: role,
+        role,
     };
     Ok((member, share))
 }
