@@ -18,7 +18,7 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::request::{Acl,  Op, Reply, Response};
+use otterkeeper_core::request::{Acl, Op, Reply, Response};
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};

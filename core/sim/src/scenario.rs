@@ -31,7 +31,6 @@ pub mod write;
 pub use self::case::FailingRun;
 pub use self::goal::Goal;
 pub use self::lesson::{Lesson, Order, Progress, Scene, Step};
-pub use self::parse::client::is_of_client;
 pub use self::parse::condition::{WAIT_LIMIT, compare, holds};
 pub use self::parse::intervention::{parse_actions, parse_settings};
 pub use self::parse::span;

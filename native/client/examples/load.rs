@@ -1,7 +1,6 @@
 //! The load of `cargo xtask versus --recipes`: `load SERVERS PATH KIND CLIENTS [WORKERS BACKLOG]`.
 //!
-//! Once it runs, it answers each line of input with a figure. It uses only what 0.1.3 had, so that
-//! it can measure that client too.
+//! Once it runs, it answers each line of input with a figure.
 
 use core::error::Error;
 use core::sync::atomic::{AtomicU64, Ordering};

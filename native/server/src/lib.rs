@@ -9,7 +9,6 @@
 
 pub mod api;
 pub mod driver;
-#[doc(hidden)]
 pub mod internal;
 mod lifecycle;
 mod maintenance;

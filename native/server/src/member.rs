@@ -115,7 +115,6 @@ impl Launch {
     }
 
     /// Sets how SIGHUP reads the settings again.
-    #[doc(hidden)]
     #[must_use]
     pub fn reloading(
         mut self,

@@ -166,7 +166,6 @@ impl Secret {
     ///
     /// # Errors
     /// If the file cannot be read, or the secret is empty.
-    #[doc(hidden)]
     pub fn read(text: &str) -> Result<Self, String> {
         let secret = match text.strip_prefix('@') {
             Some(file) => {
@@ -196,7 +195,6 @@ impl Secret {
     ///
     /// # Errors
     /// If an HTTP header cannot carry it.
-    #[doc(hidden)]
     pub fn token(&self) -> Result<&str, &'static str> {
         let is_allowed = |byte: u8| byte.is_ascii_graphic() || matches!(byte, b' ' | b'\t');
         match self.text().bytes().all(is_allowed) {

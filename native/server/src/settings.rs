@@ -26,16 +26,12 @@ use serde::Deserialize;
 pub use self::setting::{Preset, Setting};
 pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};
-#[doc(hidden)]
 pub use self::zookeeper::client_ports::ClientPorts;
 pub(crate) use self::zookeeper::predecessor::Predecessor;
 pub(crate) use self::zookeeper::service::{Service, check_sample};
-#[doc(hidden)]
 pub use self::zookeeper::zoo_cfg::Surroundings;
-#[doc(hidden)]
 pub use self::zookeeper::zoo_cfg::ZooCfg;
 pub(crate) use self::zookeeper::zoo_cfg::ZooServer;
-#[doc(hidden)]
 pub use self::zookeeper::zoo_cfg::control;
 pub(crate) use self::zookeeper::zoo_cfg::{NO_ADMINISTRATOR, QuorumTls, Running};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
@@ -83,13 +79,11 @@ impl Settings {
     }
 
     /// Whether other sources must not change these settings.
-    #[doc(hidden)]
     pub fn is_pinned(&self) -> bool {
         self.given("pinned") == Some("true")
     }
 
     /// The limit on a request, regardless of whether the other settings are complete.
-    #[doc(hidden)]
     pub fn request_bytes(&self) -> u32 {
         let given = self.given("request-bytes");
         let given = given.and_then(|it| parse_size::parse_size(it).ok()?.try_into().ok());
@@ -97,7 +91,6 @@ impl Settings {
     }
 
     /// Adds the settings of a `zoo.cfg`. A setting that has a value already keeps it.
-    #[doc(hidden)]
     pub fn over_zoo_cfg(self, cfg: &ZooCfg) -> Self {
         let mut values = cfg.settings.clone();
         values.extend(self.0);
@@ -111,13 +104,11 @@ impl Settings {
     }
 
     /// The first value that was given for a setting, unchecked.
-    #[doc(hidden)]
     pub fn given(&self, name: &str) -> Option<&str> {
         Some(self.0.get(name)?.first()?)
     }
 
     /// The settings as a TOML file. Secrets are left out.
-    #[doc(hidden)]
     pub fn to_toml(&self) -> String {
         self.render(|setting| !setting.is_secret())
     }

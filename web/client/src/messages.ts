@@ -191,7 +191,7 @@ export function known<T extends object>(options: T, names: string): T {
 
 /** Checks the options of a call, by default one whose only option is `signal`. */
 export function signalOf(options: Abortable = {}, names = "signal"): AbortSignal | undefined {
-  // Released programs may pass the hold of a callback, which is an `Abortable` too.
+  // A program may pass the hold of a callback, which is an `Abortable` too.
   return ("isHeld" in Object(options) ? options : known(options, names)).signal;
 }
 

@@ -45,10 +45,10 @@ kinds! {
         PeerReports, RateLimit, LeaderPriority, Candidacy;
     exempt:
         Plant => "only tests send it",
-        WrongClocks => "kept for released programs; servers report `PeerReports`",
-        Room => "kept for released programs; servers report `DiskSpace`",
-        MemoryBudget => "kept for released programs; servers report `MemoryShare`",
-        RewriteSnapshot => "kept for released programs; servers report `Damage`",
+        WrongClocks => "only old traces have it; servers report `PeerReports`",
+        Room => "only old traces have it; servers report `DiskSpace`",
+        MemoryBudget => "only old traces have it; servers report `MemoryShare`",
+        RewriteSnapshot => "only old traces have it; servers report `Damage`",
 }
 
 const _: () = assert!(KINDS.len() <= u64::BITS as usize);

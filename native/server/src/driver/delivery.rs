@@ -186,9 +186,9 @@ fn deliver(
             }
         }
         NodeOutput::ReadyReply { tag, reply, .. } => client.sink.ready_reply(tag, reply),
-        NodeOutput::Notify { event, cursor, .. } => client.sink.event_at(event, cursor),
+        NodeOutput::Notify { event, cursor, .. } => client.sink.event(event, cursor),
         NodeOutput::Hangup { reason, .. } => {
-            client.sink.hangup_because(reason);
+            client.sink.hangup(reason);
             return false;
         }
         _ => {}

@@ -35,59 +35,42 @@ pub trait ClientSink {
     /// its turn.
     fn ready_reply(&mut self, _tag: u64, _reply: Bytes) {}
     /// Whether replies are sent as JSON.
-    #[doc(hidden)]
     fn is_json(&self) -> bool {
         false
     }
     /// How another thread can encode a long reply to the request with this tag. Without an encoder, it comes to `reply`.
-    #[doc(hidden)]
     fn encoder(&self, _tag: u64) -> Option<Encoder> {
         None
     }
     /// Sends a list of children straight from the tree. If it returns false, the list comes to
     /// `reply` instead.
-    #[doc(hidden)]
     fn listing(&mut self, _tag: u64, _listing: &Listing<'_>) -> bool {
         false
     }
     /// How another thread can encode a long list in that way.
-    #[doc(hidden)]
     fn listing_encoder(&self) -> Option<ListingEncoder> {
         None
     }
     /// Sends a reply that the encoder has made, from the state at this zxid.
-    #[doc(hidden)]
     fn encoded_reply(&mut self, _tag: u64, _zxid: Index, _reply: Vec<u8>) {}
     /// Sends the event of a watch that fired.
-    fn event(&mut self, event: WatchEvent);
-
-    /// Sends an event as `event` does. Override it if the protocol has room for the cursor.
-    fn event_at(&mut self, event: WatchEvent, _cursor: WatchCursor) {
-        self.event(event);
-    }
+    fn event(&mut self, event: WatchEvent, cursor: WatchCursor);
     /// Closes the connection after everything that was sent before. This is the last call: the driver has
     /// forgotten the connection.
-    fn hangup(&mut self, reason: CloseReason);
-
-    /// Closes the connection as `hangup` does. Override it if the protocol can explain the cause.
-    fn hangup_because(&mut self, cause: CloseCause) {
-        self.hangup(cause.into());
-    }
+    fn hangup(&mut self, cause: CloseCause);
     /// Closes the connection as `hangup` does, because this server stops or has too many clients.
     fn send_away(&mut self) {
-        self.hangup(CloseReason::Leaderless);
+        self.hangup(CloseReason::Leaderless.into());
     }
     /// Tells a connection that holds back a write or a backlog to try again.
     fn resume(&mut self) {}
     /// Marks the end of the replies and events of one step, so that a sink that gathers them can write.
     fn flush(&mut self) {}
     /// Gives up the waker of a sleeping task. The driver wakes it later, and the sink does not.
-    #[doc(hidden)]
     fn take_waker(&mut self) -> Option<Waker> {
         None
     }
     /// Marks what has been sent as waiting for its turn, so that the lease is checked again.
-    #[doc(hidden)]
     fn postpone(&mut self) {}
 }
 

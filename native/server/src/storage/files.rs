@@ -36,7 +36,6 @@ pub trait Files: Clone + Send + 'static {
     /// Makes created, renamed and deleted names durable.
     fn sync_names(&self) -> io::Result<()>;
     /// The contents of a small file, from the device instead of a cache if that is possible.
-    #[doc(hidden)]
     fn read_uncached(&self, name: &str) -> io::Result<Vec<u8>> {
         self.open(name)?.read_all()
     }
@@ -92,7 +91,6 @@ pub(crate) fn patiently<F: Files, T>(
 
 /// Whether the files of a running server wait for room as long as it takes. Clones share the answer.
 #[derive(Clone, Default)]
-#[doc(hidden)]
 pub struct WaitForSpace(Arc<AtomicBool>);
 
 impl WaitForSpace {

@@ -180,7 +180,6 @@ pub struct Identity {
     pub contacts: BTreeMap<NodeId, String>,
     /// The member's address for clients that the configuration has taken over. Another one has yet to be.
     #[serde(default)]
-    #[doc(hidden)]
     pub clients: Option<String>,
     /// Present if the cluster began by swapping ZooKeeper's servers for these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -226,7 +225,6 @@ impl Identity {
     }
 
     /// Reads the identity in the directory of a stopped member, and changes nothing there.
-    #[doc(hidden)]
     pub fn of_stopped(path: &Path) -> io::Result<Self> {
         if !path.join("identity").try_exists()? {
             refuse_nested(path)?;

@@ -31,13 +31,6 @@ fn numbered(word: &str) -> Option<u32> {
     word.strip_prefix(NUMBERED)?.parse().ok()
 }
 
-/// Whether a line is about a client.
-#[must_use]
-pub fn is_of_client(line: &str) -> bool {
-    let first = line.split_whitespace().next().unwrap_or_default();
-    ROLES.contains(&first) || is_name(first)
-}
-
 /// The client of this name: a letter for clients of scripts, a number for all others.
 pub(crate) fn named(name: &str) -> ClientId {
     let letter = name.bytes().next().unwrap_or_default().into();

@@ -228,23 +228,14 @@ impl ClientSink for Sink {
         out.window.answer(length);
     }
 
-    fn event(&mut self, event: WatchEvent) {
-        let start = WatchCursor::new(event.zxid, 0);
-        self.event_at(event, start);
-    }
-
-    fn event_at(&mut self, event: WatchEvent, cursor: WatchCursor) {
+    fn event(&mut self, event: WatchEvent, cursor: WatchCursor) {
         let json = || json::with_cursor(&json::encode_event(&event), cursor);
         self.out
             .borrow_mut()
             .push_frame(json, || ServerFrame::Event(event.clone()));
     }
 
-    fn hangup(&mut self, reason: CloseReason) {
-        self.hangup_because(reason.into());
-    }
-
-    fn hangup_because(&mut self, cause: CloseCause) {
+    fn hangup(&mut self, cause: CloseCause) {
         let mut out = self.out.borrow_mut();
         let (reason, cause) = (cause.into(), refusal_cause::of_close(cause));
         self.announce(&mut out, cause);

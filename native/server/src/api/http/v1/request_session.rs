@@ -7,7 +7,9 @@ use std::rc::Rc;
 use axum::http::StatusCode;
 use otterkeeper_node::base::id::{ConnId, Index, SessionId};
 use otterkeeper_node::node::{CloseCause, RefusalCause};
-use otterkeeper_node::request::{CloseReason, Connect, Error, Reply, Request, WatchEvent};
+use otterkeeper_node::request::{
+    CloseReason, Connect, Error, Reply, Request, WatchCursor, WatchEvent,
+};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::spawn_local;
 use tokio::time::timeout;
@@ -46,13 +48,9 @@ impl ClientSink for Sink {
         let _ = self.0.send(Ok((reply, Some(cause))));
     }
 
-    fn event(&mut self, _: WatchEvent) {}
+    fn event(&mut self, _: WatchEvent, _: WatchCursor) {}
 
-    fn hangup(&mut self, reason: CloseReason) {
-        self.hangup_because(reason.into());
-    }
-
-    fn hangup_because(&mut self, cause: CloseCause) {
+    fn hangup(&mut self, cause: CloseCause) {
         let _ = self.0.send(Err(cause));
         self.resume();
     }

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::flow::{SendBuffer, Window};
 use otterkeeper_node::members::Reader;
-use otterkeeper_node::node::{CloseReason, DataNow, Listing};
-use otterkeeper_node::request::{Reply, Response, WatchEvent};
+use otterkeeper_node::node::{CloseCause, CloseReason, DataNow, Listing};
+use otterkeeper_node::request::{Reply, Response, WatchCursor, WatchEvent};
 
 use crate::api::ms_since_1970;
 use crate::api::zookeeper::decode::{self, op};
@@ -262,7 +262,7 @@ impl ClientSink for Sink {
         out.answered(before);
     }
 
-    fn event(&mut self, mut event: WatchEvent) {
+    fn event(&mut self, mut event: WatchEvent, _: WatchCursor) {
         let mut out = self.0.borrow_mut();
         if out.phase == Phase::Closing {
             return;
@@ -288,7 +288,8 @@ impl ClientSink for Sink {
         self.0.borrow_mut().wake();
     }
 
-    fn hangup(&mut self, reason: CloseReason) {
+    fn hangup(&mut self, cause: CloseCause) {
+        let reason = CloseReason::from(cause);
         tracing::debug!(?reason, "closing a ZooKeeper connection");
         let mut out = self.0.borrow_mut();
         out.phase = Phase::Closing;
