@@ -237,7 +237,7 @@ fn ready(ensemble: &Ensemble) -> Result<()> {
 
 fn bench(ensemble: &Ensemble, arguments: &[&str]) -> Result<Value> {
     let servers = ensemble.servers();
-    let mut all = vec!["bench", "--json", "--servers", &servers];
+    let mut all = vec!["bench", "--json", "--zk", &servers];
     all.extend(arguments);
     run_bench(&all)
 }

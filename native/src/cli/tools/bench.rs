@@ -49,7 +49,6 @@ pub(crate) struct Args {
     /// ZooKeeper client addresses of the servers. Connections are distributed across them in this order.
     #[arg(
         long = "zk",
-        alias = "servers",
         value_name = "HOST:PORT,...",
         value_delimiter = ',',
         default_value = "127.0.0.1:2181"
