@@ -8,7 +8,7 @@ if [ "${OLD_REPLICAS:-0}" -le "$REPLICAS" ] && ! getent hosts "$NAME-$REPLICAS.$
 fi
 # The members according to the leader. Unlike `cluster config`, this works under enforce-auth.
 ids=$(otterkeeper cluster status --json | sed 's/"status":/\n/g' | grep '"role":"leader"' |
-  grep -o '"id":[0-9]*,"standing"' | tr -cd '0-9\n' | sort -run)
+  grep -o '"id":[0-9]*,"leads"' | tr -cd '0-9\n' | sort -run)
 if [ -z "$ids" ]; then
   echo "Cannot shrink to $REPLICAS: no leader answers, so the members are unknown."
   exit 1
