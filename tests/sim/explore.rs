@@ -95,7 +95,7 @@ const MOMENTS: [Moment; 11] = [
     RESERVE,
 ];
 
-/// The bounds of every commit, and of `--long`. `docs/testing.md` states them.
+/// The bounds of every commit, and of the suite `long`. `docs/testing.md` states them.
 const BOUNDS: [Bound; 2] = [Bound::new(1, 150), Bound::new(2, 16)];
 const DEEP_BOUNDS: [Bound; 2] = [Bound::new(2, 40), Bound::new(3, 6)];
 

@@ -614,9 +614,11 @@ fn a_run_judged_on_its_way_is_judged_as_at_its_end() {
     let bugs = [None, Some(Flaw::WritesRunAgain), Some(Flaw::CommitsAlone)];
     for number in 0..12 * bugs.len() as u64 {
         let planted = bugs[number as usize % bugs.len()];
-        let mut options = SeedOptions::default();
-        options.planted = planted;
-        options.checks = false;
+        let options = SeedOptions {
+            planted,
+            checks: false,
+            ..SeedOptions::default()
+        };
         let (config, _) = plan_seed(number + 1, &options);
         let mut sim = Sim::launch(config, number + 1);
         let mut along = sim.clone();

@@ -19,8 +19,10 @@ fn two_runs_of_a_seed_are_equal() {
 
 #[test]
 fn a_clone_goes_on_like_its_original() {
-    let mut options = SeedOptions::default();
-    options.profile = Profile::Storm;
+    let options = SeedOptions {
+        profile: Profile::Storm,
+        ..SeedOptions::default()
+    };
     let (config, _) = plan_seed(3, &options);
     let mut sim = Sim::launch(config, 3);
     for _ in 0..20 {
@@ -35,11 +37,13 @@ fn a_clone_goes_on_like_its_original() {
 
 #[test]
 fn a_trace_replays_to_equal_digests() {
-    let mut options = SeedOptions::default();
-    options.profile = Profile::Storm;
-    options.record = true;
-    options.events = 4_000;
-    options.time = Span::from_ms(1_000);
+    let options = SeedOptions {
+        profile: Profile::Storm,
+        record: true,
+        events: 4_000,
+        time: Span::from_ms(1_000),
+        ..SeedOptions::default()
+    };
     let trace = simulate_seed(11, &options).trace.expect("it was asked for");
     let bytes = encode_calls(&trace);
     let mut read = decode_calls(&bytes).expect("it was just written");

@@ -16,8 +16,10 @@ fn scripts_can_name_it() {
 #[test]
 fn it_is_the_most_common_cluster_of_every_profile() {
     for profile in Profile::ALL {
-        let mut options = SeedOptions::default();
-        options.profile = *profile;
+        let options = SeedOptions {
+            profile: *profile,
+            ..SeedOptions::default()
+        };
         let (mut shipped, mut older) = (0, 0);
         for seed in 1..=300 {
             let (config, _) = plan_seed(seed, &options);

@@ -39,8 +39,10 @@ fn seeds() {
         Some(_) => 1,
         None => setting("OTTERKEEPER_SEEDS").unwrap_or(SEEDS),
     };
-    let mut options = SeedOptions::default();
-    options.profile = profile();
+    let mut options = SeedOptions {
+        profile: profile(),
+        ..SeedOptions::default()
+    };
     if only.is_some() {
         options.last = 1_000_000;
     }

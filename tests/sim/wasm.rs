@@ -57,11 +57,13 @@ fn wasm_and_native_agree() {
 /// The inputs of the nodes in one run.
 fn record(seed: u64) -> CallTrace {
     let profiles = Profile::ALL.len() as u64;
-    let mut options = SeedOptions::default();
-    options.profile = Profile::ALL[(seed % profiles) as usize];
-    options.record = true;
-    options.events = TRACE_EVENTS;
-    options.time = Span::from_ms(1_000);
+    let options = SeedOptions {
+        profile: Profile::ALL[(seed % profiles) as usize],
+        record: true,
+        events: TRACE_EVENTS,
+        time: Span::from_ms(1_000),
+        ..SeedOptions::default()
+    };
     simulate_seed(seed, &options)
         .trace
         .expect("it was asked for")

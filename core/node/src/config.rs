@@ -64,9 +64,6 @@ pub(crate) const IMPORTED_SESSIONS_LEVEL: u32 = 3;
 /// The feature level from which a member may have server id 0, or one above 255.
 pub(crate) const ANY_ID_LEVEL: u32 = 3;
 
-/// The feature level from which writes may have [extensions](crate::request::Op::is_extension).
-pub const EXTENSIONS_LEVEL: u32 = 3;
-
 /// Upper bound of [`NodeConfig::request_bytes`].
 pub const MAX_REQUEST_BYTES: u32 = 64 << 20;
 

@@ -40,7 +40,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("lifecycle", "base config members raft::halt node"),
     // What only our own crates need.
     ("internal", "base config request client recipe node wire::snapshot"),
-    ("internal::test_cluster", "base config request raft::message wire node store"),
+    ("internal::test_cluster", "base config members request raft::message wire node store"),
     // Records of what a node did, as values and as bytes.
     ("trace", "base config node wire"),
     ("trace::wire", "base config request members raft::message node wire trace"),

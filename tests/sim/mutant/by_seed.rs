@@ -179,8 +179,10 @@ fn hunt(bug: Flaw, catch: impl Fn(u64) -> Option<String>) -> Option<u64> {
 
 /// How a whole seed fails with the bug.
 fn catch_in_swarm(seed: u64, bug: Flaw) -> Option<String> {
-    let mut options = SeedOptions::default();
-    options.planted = Some(bug);
+    let options = SeedOptions {
+        planted: Some(bug),
+        ..SeedOptions::default()
+    };
     match run_caught(seed, &options) {
         Ok(run) => run.failure.map(|it| format!("{}: {}", it.name, it.text)),
         Err(panic) => Some(format!("panic: {panic}")),
@@ -274,9 +276,11 @@ fn the_swarm_catches_many_bugs_that_have_a_story() {
 #[test]
 fn a_failing_seed_shrinks_to_a_script() {
     for (bug, most) in [(Flaw::NoLogCheck, 8), (Flaw::LeaderCountsBeforeSync, 12)] {
-        let mut options = SeedOptions::default();
-        options.planted = Some(bug);
-        options.profile = Profile::Storm;
+        let options = SeedOptions {
+            planted: Some(bug),
+            profile: Profile::Storm,
+            ..SeedOptions::default()
+        };
         let case = (1..=SEEDS).find_map(|seed| FailingRun::of_seed(seed, &options));
         let case = case.expect("the swarm finds this bug");
         let (name, before) = (case.failure.name, case.interventions.len());

@@ -88,11 +88,11 @@ fn keeper_packet(draw: &mut Draw<'_>) {
     // Only a client that has read the feature flags gets Keeper's multi-read.
     let mut dialect = Dialect::default();
     let flags = Bytes::from_static(b"\0\0\0\0\0\0\0\x04\0\0\0\x15/keeper/feature_flags\0");
-    assert!(matches!(dialect.decode(&flags, 3), Ok((_, _, Ok(_)))));
+    assert!(matches!(dialect.decode(&flags), Ok((_, _, Ok(_)))));
     let (zxid, result) = (Index(1), Err(Error::NoNode));
     dialect.reply(&mut Vec::new(), 0, 4, &Reply { zxid, result });
 
-    assert!(dialect.decode(&frame.into(), 3).is_ok(), "it has a header");
+    assert!(dialect.decode(&frame.into()).is_ok(), "it has a header");
 }
 
 /// Appends zeros up to `length`. In a test build, `resize` writes them one at a time.

@@ -100,7 +100,7 @@ fn make_packet(draw: &mut Draw<'_>) -> Vec<u8> {
 
 fn packet(bytes: &[u8]) {
     let frame = Bytes::copy_from_slice(bytes);
-    let _ = jute::PACKET.check(bytes.len(), || Dialect::default().decode(&frame, 3));
+    let _ = jute::PACKET.check(bytes.len(), || Dialect::default().decode(&frame));
 }
 
 fn make_sasl_token(draw: &mut Draw<'_>) -> Vec<u8> {

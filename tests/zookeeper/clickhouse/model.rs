@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::config::EXTENSIONS_LEVEL;
+use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::members::Configuration;
-use otterkeeper_node::internal::test_cluster::TestCluster;
 use otterkeeper_core::request::{self, Acl, CreateMode, Error, Once, Op, Request, Response};
 use otterkeeper_core::wire;
+use otterkeeper_node::internal::test_cluster::TestCluster;
 use otterkeeper_node::service::command::{Applied, Change, LogCommand, Origin, WriteRequest};
 use otterkeeper_node::service::machine::Machine;
 use proptest::prelude::*;
@@ -30,7 +30,7 @@ impl State {
         let init = LogCommand::Init {
             members: Configuration::of_voters([NodeId(1)]),
             secret: [1; 32],
-            features: EXTENSIONS_LEVEL,
+            features: FEATURE_LEVEL,
             max_depth: 10,
         };
         let open = LogCommand::Open {

@@ -1,10 +1,8 @@
 //! The extensions' bytes, as ClickHouse's client writes and reads them.
 
 use bytes::{Buf, Bytes};
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::request::{Error, Reply};
+use otterkeeper_core::request::Error;
 use otterkeeper_rig::wire::{Wire, is_event};
-use otterkeeper_server::api::zookeeper::keeper::Dialect;
 use otterkeeper_tests::process::{Cluster, otterkeeper, temp_folder, wait_until};
 
 const EXTENSIONS_ON: [&str; 2] = ["--clickhouse-extensions", "true"];
@@ -166,18 +164,6 @@ impl Client {
             );
             assert!(frame.is_empty(), "bytes follow {expected}");
         }
-    }
-}
-
-#[test]
-fn below_feature_level_3_the_flags_offer_only_reads() {
-    for (level, flags) in [(1, "\\xc0"), (2, "\\xc0"), (3, "\\xf8")] {
-        let (mut dialect, mut out) = (Dialect::default(), Vec::new());
-        let frame = [&[0, 0, 0, 1, 0, 0, 0, 4], &get(FLAGS).1[..]].concat();
-        dialect.decode(&frame.into(), level).unwrap().2.unwrap();
-        let (zxid, result) = (Index(1), Err(Error::NoNode));
-        dialect.reply(&mut out, 1, 4, &Reply { zxid, result });
-        assert_eq!(describe(4, 0, &mut Bytes::from(out).split_off(20)), flags);
     }
 }
 

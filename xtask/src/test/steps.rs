@@ -461,7 +461,7 @@ pub(super) const STEPS: &[TestStep] = &[
         lane: Foreground,
         needs: &[Linux, Programs(&[GIT, PYTHON, OPENSSL, JAVA, BUBBLEWRAP])],
         builds: &[],
-        run: |run| chart::roll_out(&run.report, &run.builds),
+        run: |run| chart::roll_out(&run.report, run.builds),
     },
     TestStep {
         name: MUTANTS,

@@ -95,9 +95,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         .find(named)
         .copied()
         .unwrap_or(Profile::Mixed);
-    let mut options = SeedOptions::default();
-    options.nodes = args.nodes;
-    options.profile = profile;
+    let options = SeedOptions {
+        nodes: args.nodes,
+        profile,
+        ..SeedOptions::default()
+    };
     let started = Instant::now();
     let mut tally = Tally::default();
     let bar = styled_progress(

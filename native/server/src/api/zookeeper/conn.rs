@@ -601,8 +601,7 @@ impl Connection {
             return Ok(());
         }
         let (xid, op, body) = if self.server.has_extensions.get() {
-            let level = self.server.node.with_view(|view| view.machine().features());
-            self.out.borrow_mut().dialect.decode(frame, level)?
+            self.out.borrow_mut().dialect.decode(frame)?
         } else {
             let decode::Packet { xid, op, body } = decode::packet(frame)?;
             (xid, op, body.map(NodeRequest::from))

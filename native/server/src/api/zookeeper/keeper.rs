@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use otterkeeper_node::config::EXTENSIONS_LEVEL;
 use otterkeeper_node::request::{
     Batch, Error, NodeRequest, Op, Query, Read, ReadKind, Reply, Request, Response, Stat,
 };
@@ -14,10 +13,9 @@ use super::decode::{self, FEATURE_FLAGS, Malformed, Refusal, op};
 use super::encode;
 use crate::net::jute::{Decode as _, Reader};
 
-/// The feature flags count from the highest bit: filtered list and multi-read.
-const READ_FLAGS: u8 = 0b1100_0000;
-/// Check-not-exists, create-if-not-exists and remove-recursive.
-const WRITE_FLAGS: u8 = 0b0011_1000;
+/// The feature flags, from the highest bit: filtered list, multi-read, check-not-exists,
+/// create-if-not-exists and remove-recursive.
+const FLAGS: u8 = 0b1111_1000;
 
 /// What a connection must remember to speak ClickHouse Keeper's dialect.
 #[derive(Default)]
@@ -31,8 +29,8 @@ pub struct Dialect {
 
 /// How a reply differs from ZooKeeper's.
 pub(super) enum Shape {
-    /// These feature flags stand in for a missing znode. A real znode is never hidden.
-    Flags(u8),
+    /// The feature flags stand in for a missing znode. A real znode is never hidden.
+    Flags,
     /// A multi or a multi-read, with the operations of its parts.
     Multi(Vec<i32>),
 }
@@ -48,14 +46,13 @@ impl Dialect {
         }
     }
 
-    /// Decodes a packet's xid, operation code and request, in a cluster at this feature level.
+    /// Decodes a packet's xid, operation code and request.
     ///
     /// # Errors
     /// As for [`decode::packet`].
     pub fn decode(
         &mut self,
         frame: &Bytes,
-        level: u32,
     ) -> Result<(i32, i32, Result<NodeRequest, Refusal>), Malformed> {
         let reader = &mut Reader::new(frame);
         let (xid, op) = (reader.int()?, reader.int()?);
@@ -77,12 +74,7 @@ impl Dialect {
             Ok(NodeRequest::Standard(Request::Read(read)))
                 if op == op::GET_DATA && read.path == FEATURE_FLAGS =>
             {
-                let writes = if EXTENSIONS_LEVEL <= level {
-                    WRITE_FLAGS
-                } else {
-                    0
-                };
-                Some(Shape::Flags(READ_FLAGS | writes))
+                Some(Shape::Flags)
             }
             Ok(NodeRequest::Standard(request @ Request::Multi(_))) if request.has_extension() => {
                 Some(Shape::Multi(parts.ops))
@@ -104,7 +96,7 @@ impl Dialect {
         let Some(shape) = self.take_shape(xid, op) else {
             return encode::reply(out, xid, op, reply);
         };
-        self.has_flags |= matches!(shape, Shape::Flags(_)) && reply.result == Err(Error::NoNode);
+        self.has_flags |= matches!(shape, Shape::Flags) && reply.result == Err(Error::NoNode);
         shape.reply(out, xid, op, reply);
     }
 }
@@ -112,9 +104,9 @@ impl Dialect {
 impl Shape {
     pub(super) fn reply(&self, out: &mut Vec<u8>, xid: i32, op: i32, reply: &Reply) {
         match self {
-            Self::Flags(flags) if reply.result == Err(Error::NoNode) => {
+            Self::Flags if reply.result == Err(Error::NoNode) => {
                 let result = Ok(Response::Data {
-                    data: Some(vec![*flags].into()),
+                    data: Some(vec![FLAGS].into()),
                     stat: Stat {
                         data_length: 1,
                         ..Stat::default()
@@ -123,7 +115,7 @@ impl Shape {
                 let zxid = reply.zxid;
                 encode::reply(out, xid, op, &Reply { zxid, result });
             }
-            Self::Flags(_) => encode::reply(out, xid, op, reply),
+            Self::Flags => encode::reply(out, xid, op, reply),
             Self::Multi(parts) => encode::keeper_multi(out, xid, op, parts, reply),
         }
     }
