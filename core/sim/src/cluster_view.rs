@@ -1,7 +1,7 @@
 //! A cluster as the page shows it, whatever the cluster is: a simulation, a recording, or real servers.
 //!
 //! The stage, the story and the tables read a [`ClusterView`]. What happens over time reaches them as
-//! [`Event`](crate::sim::Event)s beside it.
+//! [`SimEvent`](crate::sim::SimEvent)s beside it.
 //!
 //! The required methods say what every source knows. The others may stay as they are, and then say that the
 //! source does not know:

@@ -480,7 +480,7 @@ pub enum SnapshotStage {
     Installed,
 }
 
-/// The result of [`Node::read`](super::Node::read).
+/// The result of [`Node::read_at`](super::Node::read_at).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReadNow {
     /// The reply. Send it after everything that was emitted for the connection before, and name the connection in the
@@ -490,7 +490,7 @@ pub enum ReadNow {
     Later,
 }
 
-/// The reply of [`Node::data`](super::Node::data), to be treated as `ReadNow::Now`.
+/// The reply of [`Node::data_at`](super::Node::data_at), to be treated as `ReadNow::Now`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DataNow<'a> {
     /// The last transaction that the reply may reflect.

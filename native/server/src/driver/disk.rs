@@ -282,7 +282,7 @@ fn message(what: &str, error: &io::Error) -> String {
     )
 }
 
-/// A queue from the driver to a thread. The limits in the node's `Config` bound its length.
+/// A queue from the driver to a thread. The limits in `NodeConfig` bound its length.
 struct Queue<T> {
     state: Mutex<(Vec<T>, Closed)>,
     filled: Condvar,
