@@ -141,12 +141,16 @@ impl Model {
     /// Has the clients that still wait for a replaced leader give up, as they soon would anyway.
     /// Otherwise their node passes the write on to the new leader once the network heals.
     pub(crate) fn giving_up(&self) -> Vec<SimAction> {
-        let term = |id: Option<NodeId>| Some(self.sim().node(id?)?.term());
+        let node = |id: Option<NodeId>| self.sim().node(id?);
+        // By its log, because a node that campaigns in vain raises its own term.
+        let is_outdated = |id| {
+            node(id).map(|view| view.last().term) < node(self.leader()).map(|view| view.term())
+        };
         let views = self
             .own_clients()
             .filter_map(|guest| self.client_view(guest.id));
-        let stuck =
-            views.filter(|it| it.attached && it.pending > 0 && term(it.node) < term(self.leader()));
+        let stuck = views
+            .filter(|client| client.attached && client.pending > 0 && is_outdated(client.node));
         stuck.map(|it| SimAction::DropClient(it.id)).collect()
     }
 
