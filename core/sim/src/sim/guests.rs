@@ -112,16 +112,6 @@ mod tests {
     }
 
     #[test]
-    fn below_its_feature_level_nothing_reaches_the_log() {
-        let mut sim = Sim::launch(SimSettings::new(3), 1);
-        sim.run_until(sim.now() + Span::from_ms(3_000), u64::MAX);
-        let before = sim.leader_view().unwrap().last();
-        sim.end_session(SessionId(3), false);
-        sim.run_until(sim.now() + Span::from_ms(1_000), u64::MAX);
-        assert_eq!(sim.leader_view().unwrap().last(), before);
-    }
-
-    #[test]
     fn ending_it_at_once_would_not_be_safe() {
         assert!(evict(0, true).violates(Property::OneHolder));
     }

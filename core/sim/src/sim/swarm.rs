@@ -174,8 +174,9 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     }
     let mut rng = Rng::stream(seed, 16);
     let level = sim.settings().level.max(OLDEST_LEVEL);
-    let upgrades = level < FEATURE_LEVEL && rng.chance(600);
-    if upgrades && mix_versions(&mut sim, level, &mut rng) {
+    // An operator's raise may also meet the leader's own.
+    let upgrades = sim.settings().level < FEATURE_LEVEL && rng.chance(600);
+    if upgrades && level < FEATURE_LEVEL && mix_versions(&mut sim, level, &mut rng) {
         plan += ", mixed versions";
     }
     let mut targeted_faults = TargetedFaults::new(seed);
