@@ -22,7 +22,7 @@ pub(super) const AREAS: &[Area] = &[
             "node/clients/outages.rs",
             "service/session/deadlines.rs",
             "node.rs lead begin_leadership forgive_lateness",
-            "node/replica.rs serves_as_leader has_leases touch",
+            "node/replica.rs serves_as_leader predates_leases touch",
             "node/clients/replies.rs reader",
             "service/machine.rs expire revoke",
             "raft/read/lease.rs",
