@@ -128,8 +128,9 @@ impl RequestKinds {
     }
 
     fn multi(&mut self, ops: &[Op]) {
-        self.set(RequestKind::Multi);
-        self.set_if(ops.iter().any(Op::is_extension), RequestKind::ExtendedMulti);
+        let is_extended = ops.iter().any(Op::is_extension);
+        self.set_if(!is_extended, RequestKind::Multi);
+        self.set_if(is_extended, RequestKind::ExtendedMulti);
         ops.iter().for_each(|op| self.op(op));
     }
 
