@@ -5,11 +5,12 @@ use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use core::time::Duration;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Arc;
 use std::thread::spawn;
 
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, binary, free_address, http, otterkeeper, wait_until};
 use serde_json::Value;
 use tokio::runtime::Builder;
 use tokio::time::sleep;
@@ -240,7 +241,33 @@ fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
         cluster.wipe(2, false);
         cluster.run(2);
         wait_for_state(&cluster, 2, "waiting");
-        run(&cluster, 0, "cluster replace 3");
+        // One address is enough, even that of the server which waits.
+        run(&cluster, 2, "cluster replace 3");
         run(&cluster, 2, "get /kept");
     }
+}
+
+#[test]
+#[ignore = "needs the last release: cargo xtask test rollout"]
+fn one_admin_port_of_the_release_leads_to_its_leader() {
+    let ports = [(); 3].map(|()| free_address());
+    let mut cluster = Cluster::prepare(3, &[]);
+    cluster.set_binary(&release());
+    for (number, port) in ports.iter().enumerate() {
+        cluster.run_with(number, |server| server.args(["--admin-listen", port]));
+    }
+    cluster.wait_all();
+    let follower = (cluster.wait_for_leader() + 1) % 3;
+    let id = (follower + 1).to_string();
+    let transfer = || {
+        let words = ["cluster", "transfer", &id, "--server", &ports[follower]];
+        Command::new(binary())
+            .args(words)
+            .output()
+            .expect("it runs")
+    };
+    wait_until("the transfer succeeds", transfer, |output| {
+        output.status.success()
+    });
+    assert_eq!(cluster.wait_for_leader(), follower);
 }

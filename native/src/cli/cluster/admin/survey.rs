@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use otterkeeper_api::ErrorReply;
 use otterkeeper_api::names::Role;
-use otterkeeper_api::status::Status;
+use otterkeeper_api::status::{Address, Status};
 use otterkeeper_node::lifecycle::{keep_successor, recovery_prevails};
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use otterkeeper_server::peer::KEEP_ONE_CLUSTER;
@@ -83,8 +83,11 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
         if answers.contains_key(&server) || expected.is_some_and(|member| known.contains(&member)) {
             continue;
         }
-        let answer = status_of(access, &server).await.and_then(Answer::read);
-        if let Ok(Answer { status, .. }) = &answer {
+        let mut answer = status_of(access, &server).await.and_then(Answer::read);
+        if let Ok(Answer { status, .. }) = &mut answer {
+            if status.version == "0.1.6" {
+                status.other_members = addresses_known_to_release(access, &server).await;
+            }
             // Members of two clusters may have the same number.
             let member = |id| (id, status.cluster.clone());
             if status.id.is_some_and(|id| !known.insert(member(id))) {
@@ -97,6 +100,20 @@ pub(crate) async fn survey(servers: &Servers) -> Answers {
     }
     relay::complete(&mut answers, servers).await;
     answers
+}
+
+/// During an upgrade: 0.1.6 names its peers' `admin-listen` ports, and a joiner's peers, only at
+/// this route.
+async fn addresses_known_to_release(access: &Access, server: &str) -> Vec<Address> {
+    #[derive(Deserialize)]
+    struct Known {
+        other_members: Vec<Address>,
+    }
+    let reply = exchange_within(LIMIT, access, server, ("GET", "/api/status"), &[]).await;
+    let known = reply
+        .ok()
+        .and_then(|(_, body)| serde_json::from_str(&body).ok());
+    known.map_or_else(Vec::new, |known: Known| known.other_members)
 }
 
 /// Status of one member.
