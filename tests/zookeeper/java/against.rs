@@ -141,7 +141,7 @@ impl Run {
         for seed in seeds {
             let stream = Stream::new(seed, 1 < members, lifetimes);
             self.stream(&addresses, stream, seed);
-            if until <= self.asked() || MAX_FAILURES <= self.failures.len() {
+            if self.asked() >= until || self.failures.len() >= MAX_FAILURES {
                 break;
             }
             if SIGN < signed.elapsed() {

@@ -78,7 +78,7 @@ impl ChangeCheck<'_> {
                        minute";
             return Err(why.into());
         }
-        let seat = |of: &Configuration| of.member(id).map(|it| (it.replica, it.role));
+        let seat = |of: &Configuration| of.member(id).map(|member| (member.replica, member.role));
         if seat(self.settled()) == seat(machine.members().wanted()) {
             return Err(format!("no change of member {id} is pending"));
         }

@@ -64,7 +64,11 @@ impl Facts {
     /// The voters that have reported, including those that cannot be reached any more.
     fn voters<'a>(&'a self, replica: &'a Replica) -> impl Iterator<Item = &'a PeerReport> {
         let configuration = replica.raft.configuration();
-        let votes = |id| configuration.member(id).is_some_and(|it| it.role.votes());
+        let votes = |id| {
+            configuration
+                .member(id)
+                .is_some_and(|member| member.role.votes())
+        };
         self.peers.iter().filter(move |it| votes(it.id))
     }
 }

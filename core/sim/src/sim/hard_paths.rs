@@ -170,7 +170,7 @@ impl Trail {
         let (verdicts, health) = (view.verdicts(), view.snapshot_health());
         let limit = verdicts.tree_limit;
         self.has_full_tree =
-            limit.is_some_and(|it| view.machine().tree().counted_bytes() >= it.bytes);
+            limit.is_some_and(|limit| view.machine().tree().counted_bytes() >= limit.bytes);
         self.only_deletes = verdicts.only_deletes;
         self.has_held_back = health.held_back.0 > 0;
         self.has_rejected = health.rejected.is_some();

@@ -231,7 +231,7 @@ pub(super) fn pending_changes(answers: &Answers) -> Vec<String> {
     };
     leader
         .iter()
-        .flat_map(|it| &it.status.pending)
+        .flat_map(|answer| &answer.status.pending)
         .map(describe)
         .collect()
 }

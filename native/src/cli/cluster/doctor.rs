@@ -347,7 +347,10 @@ fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
 
 /// Where the memory of a nearly full tree goes.
 fn largest_subtrees(status: &Status) -> Option<Finding> {
-    let memory = status.memory.as_ref().filter(|it| it.is_nearly_full())?;
+    let memory = status
+        .memory
+        .as_ref()
+        .filter(|memory| memory.is_nearly_full())?;
     let all = Vec::from_iter(memory.largest_subtrees.iter().map(|it| {
         format!(
             "{} ({} in {} znodes)",

@@ -171,7 +171,7 @@ impl Model {
     /// Whether a script is aimed at the holder of something, and a client can become that.
     fn has_candidate(&self, script: &str) -> bool {
         let running = self.sim().clients().filter(|it| it.attached && !it.paused);
-        let mut recipes = running.flat_map(|it| self.sim().statuses(it.id));
+        let mut recipes = running.flat_map(|client| self.sim().statuses(client.id));
         recipes.any(|(kind, path, _)| {
             kind != RecipeKind::Producer && script.starts_with(&format!("awake {path} "))
         })

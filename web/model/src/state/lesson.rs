@@ -204,7 +204,7 @@ impl Course {
         let of_task = self
             .lesson
             .as_ref()
-            .and_then(|it| it.actions.awaited_time());
+            .and_then(|progress| progress.actions.awaited_time());
         of_task.or_else(|| self.attempt.as_ref()?.deadline())
     }
 }

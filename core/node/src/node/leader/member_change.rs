@@ -228,7 +228,7 @@ fn step_without_waiting(replica: &Replica) -> Option<Step> {
     let staying = present
         .members()
         .iter()
-        .filter(|it| it.role.votes() && !votes_in(target, it.id));
+        .filter(|member| member.role.votes() && !votes_in(target, member.id));
     let ready = target.members().iter().map(|it| {
         if votes_in(present, it.id) || raft.has_caught_up(it.id) {
             it.clone()

@@ -103,7 +103,7 @@ impl Answers {
         self.bytes += kept.answer.bytes();
         self.digest = self.digest.wrapping_add(kept.digest());
         self.kept.push_back(kept);
-        while KEPT_REPLIES < self.kept.len() || KEPT_REPLY_BYTES < self.bytes {
+        while self.kept.len() > KEPT_REPLIES || self.bytes > KEPT_REPLY_BYTES {
             let Some(oldest) = self.kept.pop_front() else {
                 return;
             };

@@ -225,7 +225,7 @@ impl Run {
             self.pass(TWO_REPORTS)?;
         }
         self.expect(create("/more", 2_000), Some(Error::QuotaExceeded))?;
-        let limiter = |view: View<'_>| view.verdicts().tree_limit.map(|it| it.member);
+        let limiter = |view: View<'_>| view.verdicts().tree_limit.map(|limit| limit.member);
         if self.sim.views().any(|it| limiter(it) != Some(small)) {
             let text = "a member does not name the voter that limits the tree".into();
             return self.fail(Property::AdviceWorks, text);
@@ -261,7 +261,7 @@ impl Run {
         // A quiet snapshot needs a whole turn, so only the full disk explains an earlier one.
         let limit = space.map_or(TIMEOUT, |_| TWO_REPORTS);
         self.sim.nodes().for_each(|id| self.set_space(id, space));
-        let are_saved = |sim: &Sim| sim.views().all(|it| it.snapshot_health().saved > 0);
+        let are_saved = |sim: &Sim| sim.views().all(|view| view.snapshot_health().saved > 0);
         if !self.wait(limit, are_saved)? {
             let text = "a member keeps a log that a snapshot should replace".into();
             return self.fail(Property::MemoryWithinLimits, text);

@@ -292,7 +292,7 @@ impl Run {
         self.eventually("all recipes end", |sim| {
             let mut clients = APPLICATIONS.into_iter();
             pools(sim).all(WorkerPool::has_ended)
-                && clients.all(|it| is_idle(sim, it) && sim.statuses(it).all(has_ended))
+                && clients.all(|client| is_idle(sim, client) && sim.statuses(client).all(has_ended))
                 && is_current(sim)
         })?;
         let machine = self.sim.leader_view().ok_or(Over)?.machine();

@@ -53,7 +53,9 @@ impl TargetedFaults {
             }
             7..11 if faults.snapshot > 0 => self.stall_snapshot(sim),
             11 if faults.crash > 0 && faults.snapshot > 0 => {
-                self.crash_when(sim, |it| it.paces_snapshots() && it.holds_frozen_copy());
+                self.crash_when(sim, |view| {
+                    view.paces_snapshots() && view.holds_frozen_copy()
+                });
             }
             _ => {}
         }

@@ -396,7 +396,13 @@ impl Sim {
                 }
             }
         }
-        if 1 < self.contenders.iter().filter(|it| it.holds()).count() {
+        if self
+            .contenders
+            .iter()
+            .filter(|contender| contender.holds())
+            .count()
+            > 1
+        {
             let text = format!("client {id} and another are both connected and hold the lock");
             self.breach(Property::OneHolder, text);
         }

@@ -123,7 +123,7 @@ impl Sim {
             member.machine.scarce_space = (!is_full).then_some(space);
         }
         if rng.chance(50) {
-            member.machine.damaged_since = member.view().map(|it| it.snapshot_health().saved);
+            member.machine.damaged_since = member.view().map(|view| view.snapshot_health().saved);
         }
     }
 

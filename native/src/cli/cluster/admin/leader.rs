@@ -153,7 +153,10 @@ impl<'a> Leader<'a> {
 
 /// An address that stays with the member which has answered at `found`.
 async fn own_address(found: &str, status: &Status, access: &Access) -> Result<String, String> {
-    let own = status.members.iter().find(|it| Some(it.id) == status.id);
+    let own = status
+        .members
+        .iter()
+        .find(|member| Some(member.id) == status.id);
     let Some(own) = own.map(|it| &it.address).filter(|it| *it != found) else {
         return Ok(found.into());
     };

@@ -49,7 +49,7 @@ impl Request {
             return None;
         }
         // A change that names no member, such as one of addresses, may hide the outcome too.
-        let is_pending = now.pending.iter().any(|it| it.id == self.id)
+        let is_pending = now.pending.iter().any(|change| change.id == self.id)
             || now.change_pending && now.pending.is_empty();
         let role = |status| self.member(status).map(|member| member.role);
         match &self.goal {

@@ -211,11 +211,11 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
     let describe = |members: &Vec<(&String, &Status)>| {
         let servers: Vec<&str> = members.iter().map(|(server, _)| server.as_str()).collect();
         let any = |holds: fn(&Status) -> bool| members.iter().any(|(_, status)| holds(status));
-        let state = if any(|it| it.is_in("yielded")) {
+        let state = if any(|status| status.is_in("yielded")) {
             "has yielded, and serves nothing"
-        } else if any(|it| it.obstacle().is_some() && !it.is_in("old-copy")) {
+        } else if any(|status| status.obstacle().is_some() && !status.is_in("old-copy")) {
             "restored or recovered, has never served"
-        } else if any(|it| it.leader.is_some()) {
+        } else if any(|status| status.leader.is_some()) {
             "serving clients"
         } else {
             "without a leader"

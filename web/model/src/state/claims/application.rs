@@ -106,12 +106,12 @@ impl Model {
         let is_stale =
             |it| matches!(it, RecipeStatus::Holding { token: Some(own) } if own < highest);
         let mut frozen = self.sim().clients().filter(|it| it.paused).map(|it| it.id);
-        frozen.find(|id| self.sim().statuses(*id).any(|it| is_stale(it.2)))
+        frozen.find(|id| self.sim().statuses(*id).any(|recipe| is_stale(recipe.2)))
     }
 
     fn has_frozen_master(&self) -> bool {
         let frozen = self.sim().clients().filter(|it| it.paused);
-        let mut recipes = frozen.flat_map(|it| self.sim().statuses(it.id));
+        let mut recipes = frozen.flat_map(|client| self.sim().statuses(client.id));
         recipes.any(|it| matches!(it, (RecipeKind::Election, _, RecipeStatus::Holding { .. })))
     }
 }

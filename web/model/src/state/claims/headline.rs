@@ -198,7 +198,7 @@ mod tests {
         let elections = model.chronicle().elections;
         let causes = elections
             .iter()
-            .map(|it| it.after.map(|(action, _)| action));
+            .map(|election| election.after.map(|(action, _)| action));
         let expected = [
             None,
             first.map(ObservedAction::Killed),

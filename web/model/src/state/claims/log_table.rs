@@ -131,7 +131,7 @@ impl Model {
                 let end = self.log_ends(node).0;
                 let shown = |it: &Column| Index(end.0.clamp(it.first, it.last));
                 let mut cells = Vec::from_iter(columns.iter().map(|it| self.cell(node, shown(it))));
-                cells.extend(discarded(node).map(|it| cell_of(it, EntryStatus::Discarded)));
+                cells.extend(discarded(node).map(|entry| cell_of(entry, EntryStatus::Discarded)));
                 cells.resize(columns.len() + extra, Cell::Empty);
                 rows.push(LogRow {
                     node,

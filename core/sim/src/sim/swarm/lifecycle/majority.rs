@@ -20,7 +20,11 @@ impl World {
         (settled == node.configuration()).then_some(())?;
         let is_connected = &|id| self.network.is_linked(leader, id);
         let check = ChangeCheck { node, is_connected };
-        for voter in settled.members().iter().filter(|it| it.role.votes()) {
+        for voter in settled
+            .members()
+            .iter()
+            .filter(|member| member.role.votes())
+        {
             let left = Vec::from_iter(settled.voters().filter(|id| *id != voter.id));
             let reachable = left
                 .iter()

@@ -106,9 +106,9 @@ impl World {
         let has_role = |view: View<'_>| {
             let views = [view.configuration(), view.machine().members().settled()];
             view.outage().is_none()
-                && views
-                    .iter()
-                    .all(|it| it.member(id).map(|own| &own.role) == self.wanted.get(&id))
+                && views.iter().all(|configuration| {
+                    configuration.member(id).map(|own| &own.role) == self.wanted.get(&id)
+                })
         };
         self.server(id).cluster() == self.main
             && self.view(id).is_some_and(has_role)
@@ -312,7 +312,7 @@ impl World {
         match form(ChangeCheck { node, is_connected }) {
             Ok(request) => {
                 if let Change::Incremental { joining, leaving } = &request.change {
-                    let ids = Vec::from_iter(joining.iter().map(|it| (it.id, it.role)));
+                    let ids = Vec::from_iter(joining.iter().map(|member| (member.id, member.role)));
                     let text = format!("is asked to add {ids:?} and remove {leaving:?}");
                     self.log(leader, &text);
                 }

@@ -102,7 +102,9 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
         let progress = wanted.member(id).and(view.copy_progress(id));
         api::PendingChange {
             id: id.server_id(),
-            role: wanted.member(id).map(|it| member_role_name(it.role)),
+            role: wanted
+                .member(id)
+                .map(|member| member_role_name(member.role)),
             copied_bytes: progress.map(|it| it.copied),
             total_bytes: progress.map(|it| it.total),
             matched: progress.map(|it| Decimal(it.matched.0)),

@@ -48,7 +48,7 @@ pub(super) async fn complete(
         return;
     }
     let cluster = cluster_of(access, &entry).await.ok();
-    let Some(cluster) = cluster.filter(|it| it.cluster == base.cluster) else {
+    let Some(cluster) = cluster.filter(|report| report.cluster == base.cluster) else {
         return;
     };
     let member = |id| cluster.members.iter().find(|it| Some(it.id) == id);
@@ -56,7 +56,7 @@ pub(super) async fn complete(
     let is_foreign = |answer: &Result<Answer, NoStatus>| {
         answer
             .as_ref()
-            .is_ok_and(|it| it.status.cluster.is_some() && !is_ours(&it.status))
+            .is_ok_and(|answer| answer.status.cluster.is_some() && !is_ours(&answer.status))
     };
 
     // A stranger at the address of a running member proves that names mean something else here.

@@ -124,7 +124,7 @@ impl World {
         // The operator settles for whatever the cluster now aims at.
         let members = self.leader().ok_or(Over)?.machine().members();
         let wanted = members.wanted().members().iter();
-        self.wanted = wanted.map(|it| (it.id, it.role)).collect();
+        self.wanted = wanted.map(|member| (member.id, member.role)).collect();
         self.thaw(stuck);
         if !self.wanted.contains_key(&stuck) {
             self.wipe(stuck);
