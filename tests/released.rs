@@ -2,7 +2,7 @@
 
 mod data;
 mod golden;
-mod programs;
+pub(crate) mod programs;
 mod rolling;
 mod runs;
 mod traces;

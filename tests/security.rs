@@ -3,6 +3,7 @@
 mod access;
 pub(crate) mod administrators;
 mod certificates;
+mod defaults;
 mod kerberos;
 pub(crate) mod key_stores;
 pub(crate) mod logins;

@@ -9,7 +9,7 @@ mod growing;
 pub(crate) mod java;
 mod kazoo;
 mod lists;
-mod member_port;
+pub(crate) mod member_port;
 pub(crate) mod migration;
 mod monitors;
 mod pipeline;

@@ -34,7 +34,7 @@ metadata:
     app.kubernetes.io/version: 0.2.0
 data:
   REPLICAS: "3"
-  TEMPLATE: "095329cc59278a98ae7981f5ab2ba5b7e375f0faac927a003b80e8e905d0e146"
+  TEMPLATE: "1cb7bdd93505fd9be71eb409c11e07c6db229a306c2fdb4f680fb2c32a7d51cb"
   OTTERKEEPER_PEER: "1=ws://otterkeeper-0.otterkeeper-members:8080,2=ws://otterkeeper-1.otterkeeper-members:8080,3=ws://otterkeeper-2.otterkeeper-members:8080"
 ---
 # Source: otterkeeper/templates/services.yaml
@@ -161,6 +161,7 @@ spec:
               exec otterkeeper serve --id "$id" --advertise "$POD.$DOMAIN:8080" "$@"
           envFrom:
             - configMapRef: { name: otterkeeper-members }
+            - configMapRef: { name: otterkeeper-founded, optional: true }
           env:
             - { name: NAME, value: "otterkeeper" }
             - { name: DOMAIN, value: "otterkeeper-members" }

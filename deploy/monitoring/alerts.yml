@@ -38,7 +38,7 @@ groups:
           summary: "{{ $labels.instance }} is not responding."
           action: Check its process and its network. The cluster stays available as long as a majority is running.
       - alert: OtterkeeperMemberLost
-        expr: otterkeeper_peers_reached < otterkeeper_voters - 1
+        expr: otterkeeper_voters_reached < otterkeeper_voters
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -177,7 +177,7 @@ groups:
       - alert: OtterkeeperUnprotected
         expr: otterkeeper_unprotected == 1
         for: 1h
-        labels: { severity: info }
+        labels: { severity: warning }
         annotations:
-          summary: "Anyone who can reach {{ $labels.instance }} has {{ $labels.what }} rights without authentication."
-          action: Set member-secret and admin-token.
+          summary: "Anyone who can reach {{ $labels.instance }} can pose as a member."
+          action: Run `otterkeeper doctor`, which says how to add a member-secret without downtime.

@@ -104,6 +104,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return misused(&error),
     };
+    otterkeeper_server::os::restart::keep_arguments();
     hide_secrets();
     let outcome = match cli.command {
         Command::Serve(args) => serve::run(*args, None),

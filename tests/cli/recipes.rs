@@ -333,7 +333,7 @@ fn a_settings_watcher_runs_its_command_once_per_update_and_follows_a_restore() {
     cluster.wipe(0, false);
     let data = format!("--data={}", cluster.data(0).display());
     assert!(
-        otterkeeper(&["restore", backup, "--id=1", &data])
+        otterkeeper(&["restore", "--no-wait", backup, "--id=1", &data])
             .status
             .success()
     );

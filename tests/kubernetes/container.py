@@ -102,7 +102,7 @@ class Container:
         self.log = node.folder / f"{pod['metadata']['name']}.log"
         self.env = {"PATH": "/image:/usr/bin:/bin", "HOSTNAME": pod["metadata"]["name"]}
         for source in self.spec.get("envFrom", []):
-            self.env |= node.find("configmaps", source["configMapRef"]["name"])["data"]
+            self.env |= (node.find("configmaps", source["configMapRef"]["name"]) or {"data": {}})["data"]
         for variable in self.spec.get("env", []):
             if (value := self.value_of(variable)) is not None:
                 self.env[variable["name"]] = value.replace("0.0.0.0", address).replace("[::]", "[::1]")

@@ -45,7 +45,8 @@ class Pod:
         claims = [it.get("persistentVolumeClaim") for it in self.manifest["spec"]["volumes"]]
         claims = [self.node.find("persistentvolumeclaims", it["claimName"]) for it in claims if it]
         sources = self.manifest["spec"]["containers"][0].get("envFrom", [])
-        maps = [self.node.find("configmaps", it["configMapRef"]["name"]) for it in sources]
+        maps = [it["configMapRef"] for it in sources]
+        maps = [self.node.find("configmaps", it["name"]) for it in maps if not it.get("optional")]
         secrets = [it["secret"] for it in self.manifest["spec"]["volumes"] if "secret" in it]
         secrets = [self.node.find("secrets", it["secretName"]) for it in secrets if not it.get("optional")]
         return self.name not in self.held and all(

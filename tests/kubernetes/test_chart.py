@@ -50,7 +50,8 @@ def template(values, *flags, release="otterkeeper", chart=CHART, fails=False):
 
 
 def render(values, **options):
-    return {it["kind"]: it for it in yaml.safe_load_all(template(values, **options)) if it}
+    objects = filter(None, yaml.safe_load_all(template(values, **options)))
+    return {it["kind"]: it for it in objects if not it["metadata"]["name"].endswith("-founded")}
 
 
 def test_helm_lint():
@@ -186,7 +187,7 @@ def test_the_pods_form_a_cluster(values, tmp_path, request):
     objects, files = render(values), certificates(tmp_path / "tls", "otterkeeper", [f"*.{domain}"])
     named = {it["metadata"]["name"]: it for it in [objects["Secret"], objects["ConfigMap"]]}
     named["tls"] = {"data": {key: base64.b64encode(it.read_bytes()) for key, it in files.items()}}
-    node = Node(tmp_path, lambda _, name: named[name])
+    node = Node(tmp_path, lambda _, name: named.get(name))
     spec = objects["StatefulSet"]["spec"]
     spec["template"]["spec"]["volumes"].append({"name": "data", "emptyDir": {}})
     pods = {f"otterkeeper-{pod}": next(ADDRESSES) for pod in range(spec["replicas"])}

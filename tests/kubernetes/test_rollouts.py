@@ -3,6 +3,7 @@
 import os
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from container import RELEASE, wait_until
@@ -58,7 +59,8 @@ def test_growing_losing_a_volume_and_shrinking(site):
 
 
 def test_repairing_an_install_and_reinstalling(site):
-    site.upgrade("settings.log-level=wrong,settings.enforce-auth=digest")
+    wrong = "settings.log-level=wrong,settings.enforce-auth=digest --timeout 5s"
+    assert "check-founded" in site.upgrade(wrong, fails=True)
     wait_until("the pod fails", lambda: "log-level" in site.logs("0"))
     assert "check-rollout" in site.upgrade("settings.log-level=info", fails=True)
     site.upgrade("settings.log-level=info,forceRollout=true")
@@ -136,8 +138,8 @@ def test_tls_backups_and_a_restore(site):
 
 
 def test_applying_the_plain_manifest_after_scaling(site):
-    secret, apply = manual("Without Helm")
-    site.sh(secret + apply)
+    secret, apply, record = manual("Without Helm")
+    site.sh(secret + apply + record)
     site.start_workload(3)
     with site.change("apply after kubectl scale", 3, stops=2, removed=[3, 4]):
         site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
@@ -190,10 +192,27 @@ def test_hooks_do_not_wait_for_secrets(site, tmp_path):
     site.sh(f"""mkdir {tmp_path}/empty
         echo '{{apiVersion: v2, name: empty, version: 1.0.0}}' >{tmp_path}/empty/Chart.yaml
         helm install {NAME} {tmp_path}/empty""")
-    site.upgrade(f"replicas=1,existingSecret={NAME},tls.secretName={NAME}-tls")
-    site.sh(manual("Without Helm")[0])
-    site.create_tls_secret()
+    with ThreadPoolExecutor() as threads:
+        values = f"replicas=1,existingSecret={NAME},tls.secretName={NAME}-tls"
+        upgrade = threads.submit(site.upgrade, values)
+        wait_until("the pod exists", site.kubelet.members)
+        site.sh(manual("Without Helm")[0])
+        site.create_tls_secret()
+        upgrade.result()
     site.settle(1)
+
+
+def test_pods_without_their_volumes_found_no_empty_cluster(site):
+    site.upgrade("replicas=3")
+    site.settle(3)
+    site.sh(f"kubectl delete pvc -l app={NAME} --wait=false; kubectl delete pod -l app={NAME}")
+    wait_until("the pod waits", lambda: "waiting to be added" in site.logs("0"))
+    assert not any(pod.is_ready for pod in site.kubelet.members().values())
+    site.sh(*manual("Begin afresh"))
+    old, site.cluster = site.cluster, None
+    site.settle(3)
+    assert site.cluster != old
+    site.sh(f"kubectl get configmap {NAME}-founded")
 
 
 def test_moving_from_bitnami(site, tmp_path):

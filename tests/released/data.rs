@@ -398,7 +398,7 @@ fn restore(archive: &str, source: &Fixture) {
         .display()
         .to_string();
     let data = cluster.data(0).display().to_string();
-    let restored = otterkeeper(&["restore", &backup, "--id=1", "--data", &data]);
+    let restored = otterkeeper(&["restore", "--no-wait", &backup, "--id=1", "--data", &data]);
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     cluster.wait(0);

@@ -21,7 +21,11 @@ use crate::repo::documentation::texts;
 
 /// The only breaks of these programs, each with an upgrade step in the changelog: the file in the
 /// release, its text, and what the step makes of that text.
-const UPGRADE_STEPS: &[(&str, &str, &str)] = &[];
+const UPGRADE_STEPS: &[(&str, &str, &str)] = &[(
+    "docs/recovery.md",
+    "systemctl start otterkeeper\n# Anywhere\nuntil",
+    "rm /etc/otterkeeper/otterkeeper.toml.cluster\nsystemctl start otterkeeper\n# Anywhere\nuntil",
+)];
 
 const DEPENDENCIES: [&str; 4] = [
     "futures_util",
@@ -36,7 +40,7 @@ fn checkout() -> PathBuf {
 }
 
 /// Applies the upgrade steps to the text of a file in the checkout.
-fn upgraded(file: &Path, mut text: String) -> String {
+pub(crate) fn upgraded(file: &Path, mut text: String) -> String {
     for (_, from, to) in UPGRADE_STEPS.iter().filter(|step| file.ends_with(step.0)) {
         text = text.replace(from, to);
     }

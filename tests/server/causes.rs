@@ -228,7 +228,7 @@ fn mirror() -> Cluster {
         .unwrap()
         .path();
     let [file, data] = [file, cluster.data(0)].map(|path| path.display().to_string());
-    let restored = otterkeeper(&["restore", &file, "--id", "1", "--data", &data]);
+    let restored = otterkeeper(&["restore", "--no-wait", &file, "--id", "1", "--data", &data]);
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     let ready = || http(&cluster.member(0).http, "GET", "/readyz");

@@ -75,12 +75,13 @@ fn two_users_share_a_lock_that_others_cannot_touch() {
         ann.create("/team/plain", "", CreateMode::Persistent)
             .await
             .unwrap();
-        assert_eq!(eve.get_acl("/team/plain").await.unwrap().0, [Acl::open()]);
+        assert_eq!(bob.get_acl("/team/plain").await.unwrap().0, team);
+        assert!(eve.get_acl("/team/plain").await.is_err());
     });
 }
 
 #[test]
-fn commands_work_below_a_closed_root_and_refuse_a_masked_acl() {
+fn commands_work_below_a_closed_root_and_inherit_a_masked_acl() {
     let cluster = Cluster::start(1);
     let ann = |line: &str| {
         let words = Vec::from_iter(
@@ -105,7 +106,7 @@ fn commands_work_below_a_closed_root_and_refuse_a_masked_acl() {
         "put -p /team/c/d x",
         "queue put /drop/jobs x",
         "queue take /drop/jobs",
-        "queue put --acl auth::cdrwa /masked/jobs x",
+        "queue put /masked/jobs x",
     ] {
         ann(line).expect(line);
     }
@@ -115,11 +116,6 @@ fn commands_work_below_a_closed_root_and_refuse_a_masked_acl() {
             "{path}"
         );
     }
-    assert!(
-        ann("queue put /masked/other x")
-            .unwrap_err()
-            .contains("--acl")
-    );
     assert!(
         ann("queue put /missing/jobs x")
             .unwrap_err()

@@ -150,7 +150,12 @@ fn two_empty_members_of_three_wait_for_recover() {
 
     cluster.kill(2);
     put_back();
-    wait_for_success(&["recover", "--data", &cluster.data(2).display().to_string()]);
+    wait_for_success(&[
+        "recover",
+        "--no-wait",
+        "--data",
+        &cluster.data(2).display().to_string(),
+    ]);
     cluster.run(2);
     wait_for_voters(&cluster, 0, &[1, 2, 3]);
     at(&cluster, 0, &["get", "/kept"]);
@@ -164,7 +169,7 @@ fn a_restored_cluster_serves_once_a_majority_has_joined_and_from_then_on() {
     at(&old, 0, &["backup", &file]);
     let mut cluster = Cluster::prepare(5, &["--read-only-mode"]);
     let data = cluster.data(4).display().to_string();
-    wait_for_success(&["restore", &file, "--id", "5", "--data", &data]);
+    wait_for_success(&["restore", "--no-wait", &file, "--id", "5", "--data", &data]);
     cluster.member_mut(0).joins = true;
     [4, 0].into_iter().for_each(|number| cluster.run(number));
     let url = format!("ws://{}", cluster.member(0).http);
@@ -234,6 +239,7 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
     (0..2).for_each(|number| lose(&mut cluster, number));
     wait_for_success(&[
         "restore",
+        "--no-wait",
         &file,
         "--id=1",
         "--data",

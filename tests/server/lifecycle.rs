@@ -60,10 +60,6 @@ fn grown_and_wiped() -> (Cluster, String) {
         let mut command = add(&cluster, number);
         assert!(command.ends().success());
         let output = command.log();
-        assert!(
-            output.contains(&format!("\ncluster-id = {id}\n")),
-            "{output}"
-        );
         assert!(output.contains("could found a second cluster"), "{output}");
     }
     assert!(doctor(&cluster, 1).contains("could found a second cluster"));
@@ -169,6 +165,7 @@ pub(super) fn needlessly_restored() -> Cluster {
     wait_for_success(&["backup", &backup, "--server", &cluster.member(1).http]);
     wait_for_success(&[
         "restore",
+        "--no-wait",
         &backup,
         "--id=1",
         &format!("--data={}", cluster.data(0).display()),

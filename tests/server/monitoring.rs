@@ -303,7 +303,7 @@ fn a_wrong_clock_and_an_open_port_alert() {
     cluster.kill(0);
     // Written like this, the server does not recognize the address as loopback.
     cluster.member_mut(0).http = server.replace("127.0.0.1", "127.1");
-    cluster.run(0);
+    cluster.run_with(0, |command| command.arg("--join"));
     cluster.member_mut(0).http = server;
     cluster.wait(0);
     let prometheus = Prometheus::start(&cluster);

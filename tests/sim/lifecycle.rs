@@ -23,6 +23,12 @@ const EPISODES: &[&str] = &[
     "an old image",
     "restored",
     "a wrong clock",
+    "a lost directory",
+    "corrupt memory",
+    "superseded members",
+    "no volumes",
+    "a stranger",
+    "a weaker server",
 ];
 
 #[test]

@@ -45,7 +45,7 @@ fn one_directory_makes_a_new_cluster() {
     assert!(output.contains("may be stale"), "{output}");
 
     let data = cluster.data(0).display().to_string();
-    let recover = ["recover", "--id", "1", "--data", &data];
+    let recover = ["recover", "--no-wait", "--id", "1", "--data", &data];
     fails(&recover, "member 3 is reachable at");
     let used = cluster.data(2).display().to_string();
     fails(
@@ -98,7 +98,15 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
         let (id, data) = ((number + 1).to_string(), cluster.data(number));
         let data = data.display().to_string();
         let put_back = cluster.copy(number);
-        does(&["recover", "--force", "--id", &id, "--data", &data]);
+        does(&[
+            "recover",
+            "--no-wait",
+            "--force",
+            "--id",
+            &id,
+            "--data",
+            &data,
+        ]);
         run_alone(&mut cluster, number);
         let (kept, _) = does(&["get", "--server", &address, "/"]);
         assert_eq!(kept, format!("{number}: {WRITES}\n"));
@@ -158,7 +166,7 @@ async fn a_backup_makes_a_new_cluster() {
     (0..3).for_each(|number| cluster.kill(number));
     (0..3).for_each(|number| cluster.wipe(number, number != 0));
     let data = cluster.data(0).display().to_string();
-    let restore = ["restore", "--id", "1", "--data", &data];
+    let restore = ["restore", "--no-wait", "--id", "1", "--data", &data];
     fails(&[&restore[..], &[&half]].concat(), "damaged or incomplete");
     does(&[&restore[..], &[&file]].concat());
     fails(
@@ -278,9 +286,14 @@ fn root_writes_as_the_owner_of_the_directory() {
         .output();
     let owner = |path: &Path| fs::metadata(path).expect("it exists").uid();
     let [recovered, restored] = [cluster.data(0), cluster.folder().join("new/data")];
-    does(&["recover", &format!("--data={}", recovered.display())]);
+    does(&[
+        "recover",
+        "--no-wait",
+        &format!("--data={}", recovered.display()),
+    ]);
     does(&[
         "restore",
+        "--no-wait",
         &file,
         "--id=1",
         &format!("--data={}", restored.display()),
@@ -320,7 +333,7 @@ fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
     (1..3).for_each(|number| cluster.kill(number));
     let data = cluster.data(0).display().to_string();
     for command in [&["recover"][..], &["restore", &file], &["restore", &file]] {
-        does(&[command, &["--id", "1", "--data", &data]].concat());
+        does(&[command, &["--no-wait", "--id", "1", "--data", &data]].concat());
         run_alone(&mut cluster, 0);
         tokens.extend((0..2).map(|_| token(&cluster, 0)));
         cluster.kill(0);

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_rig::wire::{Jute, Wire, error_of};
-use otterkeeper_tests::process::{Cluster, otterkeeper};
+use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success};
 use serde_json::Value;
 
 use super::recover::files;
@@ -187,4 +187,41 @@ fn an_end_that_cannot_be_proved_is_reported() {
     cluster.kill(0);
     flip(&log, last_write as u64);
     assert_uncertain(&cluster, 2);
+}
+
+#[test]
+fn a_snapshot_without_its_start_is_restored_with_higher_zxids() {
+    let mut cluster = stopped();
+    let (data, file) = (cluster.data(0), cluster.folder().join("saved.backup"));
+    wipe_sector(&file_in(&data.join("log"), ".wal"), 100_000);
+    wipe_sector(&file_in(&data.join("snapshots"), ".snap"), 1_000);
+    let (_, _, saved) = export(&cluster);
+    let (data, file) = (data.to_str().unwrap(), file.to_str().unwrap());
+    let salvaged = otterkeeper(&["recover", "--data", data, "--backup", file]);
+    assert_eq!(salvaged.status.code(), Some(1), "{salvaged:?}");
+    cluster.wipe(0, false);
+    wait_for_success(&["restore", file, "--id=1", "--data", data, "--no-wait"]);
+    cluster.run_with(0, |command| command.arg("--admin-token=otter"));
+    cluster.wait(0);
+    let ask = |words: &[&str]| {
+        let access = [
+            "--auth=token:otter",
+            "--json",
+            "--server",
+            &cluster.servers(),
+        ];
+        let output = wait_for_success(&[words, &access].concat()).stdout;
+        serde_json::from_slice::<Value>(&output).unwrap()
+    };
+    let root = ask(&["stat", "/"]);
+    assert_eq!(
+        root["ok"]["stat"]["num_children"],
+        saved.len() + 1,
+        "{root}"
+    );
+    let zxid = ask(&["create", "/new"])["zxid"].take();
+    assert!(
+        zxid.as_str().unwrap().parse::<u64>().unwrap() > 1 << 50,
+        "{zxid}"
+    );
 }

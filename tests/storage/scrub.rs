@@ -119,15 +119,24 @@ pub(crate) fn without_directory() -> Cluster {
 }
 
 #[test]
-fn a_lost_directory_raises_the_alarm_and_stops_nothing() {
+fn a_member_without_its_directory_serves_nobody_but_gives_a_backup() {
     let cluster = without_directory();
-    cluster.command(0, "create /still");
+    cluster.wait_for_log(
+        0,
+        "not serving clients: this member's data directory is gone",
+    );
+    assert!(!cluster.try_command(0, "create /lost").0);
     let (is_well, output) = cluster.try_command(0, "doctor");
     assert!(
         !is_well && output.contains("otterkeeper backup"),
         "{output}"
     );
+    let backup = cluster.folder().join("backup");
+    cluster.command(0, &format!("backup {}", backup.display()));
     assert!(!cluster.data(0).exists());
+
+    fs::rename(cluster.folder().join("gone"), cluster.data(0)).unwrap();
+    cluster.command(0, "create /back");
 }
 
 /// Flips the last bit of each copy of `value` in a server's memory, if the system allows that.
@@ -176,7 +185,7 @@ fn flip_in_memory(process: u32, value: &str) -> Option<()> {
 }
 
 #[test]
-fn a_leader_with_corrupt_memory_keeps_its_files_and_hands_over() {
+fn a_leader_with_corrupt_memory_hands_over_and_reloads_its_files() {
     let mut cluster = Cluster::start_secure(3, "compact-entries = 10\nkeep-entries = 0");
     let leader = cluster.wait_for_leader();
     let absent = (leader + 1) % 3;
@@ -193,7 +202,7 @@ fn a_leader_with_corrupt_memory_keeps_its_files_and_hands_over() {
     }
 
     cluster.run(absent);
-    wait_for_finding(&cluster, leader, "memory", 1, true);
+    cluster.wait_for_log(leader, "does not match its digest");
     cluster.wait_for_log(absent, "rejected the snapshot of member");
     cluster.wait_for_log(leader, "rejected this member's snapshot");
     assert!(
@@ -201,15 +210,9 @@ fn a_leader_with_corrupt_memory_keeps_its_files_and_hands_over() {
             .command(absent, "get /primary")
             .contains("database-4")
     );
+    cluster.wait_for_log(leader, "restarting to reload the data");
+    wait_for_finding(&cluster, leader, "memory", 1, false);
     assert_ne!(cluster.wait_for_leader(), leader);
-    let (is_well, output) = cluster.try_command(absent, "doctor");
-    assert!(
-        !is_well && output.contains("restart it to load them"),
-        "{output}"
-    );
-
-    cluster.stop(leader);
-    cluster.run(leader);
     assert!(
         cluster
             .command(leader, "get /primary")

@@ -7,7 +7,7 @@ use tokio::net::TcpSocket;
 use tokio::runtime::Builder;
 
 const HOSTS: [&str; 2] = ["127.0.0.2", "127.0.0.3"];
-const STRANGER: &str = "127.0.0.9";
+pub(crate) const STRANGER: &str = "127.0.0.9";
 const DATA: [&str; 11] = [
     "GET /api/v1/znodes/secret",
     "PUT /api/v1/znodes/new",
@@ -44,6 +44,12 @@ fn start(flags: &[&str]) -> Cluster {
 
 /// Whether the first server refuses a request because it comes from this address.
 fn turns_away(cluster: &Cluster, from: &str, request: &str, headers: &str) -> bool {
+    let reply = ask_from(cluster, from, request, headers);
+    reply.starts_with("HTTP/1.1 403") && reply.contains("--local-clients-only")
+}
+
+/// The first server's reply to a request from this address.
+pub(crate) fn ask_from(cluster: &Cluster, from: &str, request: &str, headers: &str) -> String {
     let to = &cluster.member(0).http;
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     let mut stream = runtime.block_on(async {
@@ -57,8 +63,7 @@ fn turns_away(cluster: &Cluster, from: &str, request: &str, headers: &str) -> bo
     stream.write_all(head.as_bytes()).unwrap();
     let mut reply = Vec::new();
     stream.read_to_end(&mut reply).unwrap();
-    let reply = String::from_utf8_lossy(&reply);
-    reply.starts_with("HTTP/1.1 403") && reply.contains("--local-clients-only")
+    String::from_utf8_lossy(&reply).into_owned()
 }
 
 #[test]

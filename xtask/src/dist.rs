@@ -15,6 +15,7 @@ use crate::step::Step;
 use crate::{install, notices, page, toolchain};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+const NEEDRESTART: &str = "etc/needrestart/conf.d/otterkeeper.conf";
 /// Where a system has the server.
 const BINARY: &str = "usr/bin/otterkeeper";
 const SETTINGS: &str = "etc/otterkeeper/otterkeeper.toml";
@@ -174,6 +175,7 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
     let libc = needed_libc(&root.join(BINARY))?;
     let source = crate::root().join("deploy/debian");
     follow_debian_policy(&source, root)?;
+    put(&source.join("needrestart.conf"), &root.join(NEEDRESTART))?;
     let mut bytes = 0;
     for path in files(root)? {
         bytes += fs::metadata(path)?.len();
@@ -186,7 +188,7 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
         .replace("{libc}", &libc);
     let about = root.join("DEBIAN");
     copy(&source, &about)?;
-    for document in ["changelog", "copyright"] {
+    for document in ["changelog", "copyright", "needrestart.conf"] {
         fs::remove_file(about.join(document))?;
     }
     fs::write(about.join("control"), control)?;

@@ -12,10 +12,12 @@
 //! | a swapped server imports | `swap::import_if_chosen` |
 //! | a provisional cluster starts serving | `member::establish_if_joined` |
 //! | the leader adds a server by itself | `recruiting::recruit` |
+//! | any server is added | `protection::check_protection` |
 //! | an operator changes the members | `changes::ChangeCheck` |
 //! | an old copy stands aside, or stops | `old_copies::refuse_if_old_copy` |
 //! | a mirror takes over | `take_over::obstacles` |
 //! | a cluster yields to an older one | `rivals::may_yield` |
+//! | a cluster yields to its successor | `successor::hear_answers` |
 // See docs/members.md#the-states-of-a-server.
 
 mod admission;
@@ -28,12 +30,14 @@ mod import_rules;
 mod logins;
 mod member;
 mod old_copies;
+mod protection;
 mod record;
 mod recruiting;
 mod rivals;
 mod settings;
 mod start;
 mod status;
+mod successor;
 mod swap;
 mod take_over;
 #[cfg(test)]
@@ -52,14 +56,16 @@ pub use self::import_rules::{Fingerprint, Import, Position, Report};
 pub use self::logins::Logins;
 pub use self::old_copies::Mark;
 use self::old_copies::{Acknowledged, Served};
+pub use self::protection::{Demands, PeerTrust};
 pub use self::record::{
     Cluster, Founder, History, Mirror, Origin, Ports, Record, Stage, State, Uid,
 };
 pub use self::recruiting::Applicant;
 use self::rivals::Rival;
 pub use self::rivals::{KEEP_ONE_CLUSTER, keep_successor, recovery_prevails};
-pub use self::settings::{Intent, Settings, ZooKeeperFiles};
+pub use self::settings::{ClusterMemory, Intent, Settings, ZooKeeperFiles};
 pub use self::status::{Phase, Remedy, Status, add_command};
+use self::successor::Asking;
 pub use self::take_over::{
     Held, Observation, PortState, PortTest, Survey, TakeOver, TakeOverRequest, Task,
 };
@@ -83,6 +89,9 @@ pub struct Lifecycle {
     now: Time,
     has_stopped: bool,
     served: Served,
+    /// Whether this process has been ready for clients.
+    has_been_ready: bool,
+    asking: Asking,
     /// Whether it started at another address than the configuration had for it, once that is known.
     has_moved: Option<bool>,
     twins: BTreeMap<NodeId, Twin>,
@@ -200,6 +209,7 @@ impl Lifecycle {
         self.found_if_all_empty();
         self.import_if_chosen();
         if let Some(node) = node {
+            self.hear_answers(node);
             self.follow_node(node);
             self.review_applicants(node);
         }

@@ -5,7 +5,7 @@
 mod access;
 pub(crate) mod admin;
 mod apply;
-mod boot;
+pub(crate) mod boot;
 mod cause;
 mod clients;
 mod consistency_check;
@@ -50,6 +50,7 @@ pub use crate::request::CloseReason;
 pub use crate::service::command::Reconfigure;
 
 use self::admin::PendingAdmin;
+use self::boot::lock_wait::LockWait;
 use self::clients::Clients;
 use self::consistency_check::ConsistencyCheck;
 use self::facts::Facts;
@@ -218,6 +219,7 @@ impl Node {
             replica: Replica {
                 now,
                 raft,
+                mirrors_login: machine.mirrors_login(),
                 machine,
                 applied,
                 stamp,
@@ -229,6 +231,9 @@ impl Node {
                 lag: Lag::default(),
                 reply_limit: ReplyLimit::default(),
                 barred: None,
+                lock_wait: LockWait::default(),
+                is_corrupt: false,
+                has_lost_directory: false,
                 halted: false,
                 out: Vec::new(),
                 config,
@@ -255,6 +260,12 @@ impl Node {
     #[doc(hidden)]
     pub fn repack(&mut self, cursor: RepackCursor) -> Option<RepackCursor> {
         self.replica.machine.tree.repack(cursor)
+    }
+
+    /// Changes a znode's data behind the digest's back, as bad memory would.
+    #[doc(hidden)]
+    pub fn corrupt(&mut self, path: &str) {
+        self.replica.machine.tree.corrupt(path);
     }
 
     /// Handles the inputs in order, then due timers, and applies committed entries. It forms
@@ -286,6 +297,7 @@ impl Node {
         self.apply_committed();
         // Last, because only now are this step's commit index and outputs complete.
         self.finish_requests(&mut effects);
+        self.withhold_from_lost_directory();
 
         self.effects = effects;
         mem::swap(&mut self.replica.out, out);
@@ -330,6 +342,7 @@ impl Node {
     /// Proposes expiries, membership changes and feature levels.
     fn do_leader_duties(&mut self, effects: &mut Vec<Effect>) {
         self.lead();
+        self.replica.follow_lock_wait();
         self.members
             .step(&mut self.replica, &self.snapshots, effects);
         self.carry_out(effects);
@@ -354,12 +367,14 @@ impl Node {
     /// Hands the step's work to the disk and to the peers.
     fn replicate(&mut self, effects: &mut Vec<Effect>) {
         self.snapshots.step(&mut self.replica);
+        self.follow_digest();
         self.replica.raft.flush(self.replica.now, effects);
         self.carry_out(effects);
     }
 
     /// Answers the operators, readers and peers whose requests this step has completed.
     fn finish_requests(&mut self, effects: &mut Vec<Effect>) {
+        self.replica.mirrors_login = self.replica.machine.mirrors_login();
         self.follow_voters();
         self.facts.priorities.follow_leader(&self.replica);
         self.transfers.step(&mut self.replica);
@@ -395,6 +410,7 @@ impl Node {
             .min(self.clients.deadline(replica))
             .min(self.snapshots.deadline(replica))
             .min(self.members.deadline(replica))
+            .min(replica.lock_wait_deadline())
             .min(self.levels.deadline())
             .min(self.cleaning.deadline(replica))
             .min(self.expiry.deadline(replica))

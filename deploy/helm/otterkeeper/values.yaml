@@ -19,7 +19,7 @@ fullnameOverride: ""
 # To switch a running cluster to another Secret, copy the current values into it.
 existingSecret: ""
 
-# Set this once the cluster exists, so that pods with empty volumes never found another one.
+# The only cluster that the pods may belong to. Usually empty: the chart remembers by itself that one exists.
 clusterId: ""
 
 # Upgrade even if restarting a pod would stop the cluster, in order to repair a broken one.

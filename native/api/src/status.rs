@@ -273,6 +273,12 @@ impl Warning {
     pub const RIVAL_CLUSTER: &str = "rival_cluster";
     /// ZooKeeper has accepted a write after the take-over.
     pub const LATE_WRITE: &str = "late_write";
+    /// A member has no secret, and any machine can reach it.
+    pub const UNPROTECTED_MEMBERSHIP: &str = "unprotected_membership";
+    /// The server has lately refused a client at one of its limits.
+    pub const REFUSED_CLIENTS: &str = "refused_clients";
+    /// The name of another member cannot be resolved.
+    pub const FAILED_LOOKUP: &str = "failed_lookup";
     /// The kind of warning that a server has while it accepts unprotected connections.
     pub const ALLOW_PLAIN: &str = "allow_plain";
 
@@ -281,19 +287,23 @@ impl Warning {
         Self::ALLOW_PLAIN,
         "backup",
         "certificate",
+        "connections_nearly_full",
         Self::COULD_FOUND_RIVAL,
         Self::DAMAGE,
         "distance",
+        Self::FAILED_LOOKUP,
         "foreign_folder",
         Self::LATE_WRITE,
+        "open_member_port",
         "readable_secret",
+        Self::REFUSED_CLIENTS,
         "repaired_damage",
         Self::RIVAL_CLUSTER,
+        "stepped_clock",
         Self::TREE_FULL,
         Self::TREE_NEARLY_FULL,
         "twin",
-        "unprotected_administration",
-        "unprotected_membership",
+        Self::UNPROTECTED_MEMBERSHIP,
         "waiting_server",
         "zookeeper_can_start",
     ];

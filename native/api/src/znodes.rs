@@ -44,6 +44,9 @@ pub struct ExportQuery {
     /// The root of the subtree.
     #[serde(default = "root")]
     pub path: String,
+    /// Export this server's state, even if it may be stale because there is no leader.
+    #[serde(default, deserialize_with = "flag")]
+    pub old: bool,
 }
 
 fn root() -> String {

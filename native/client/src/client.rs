@@ -164,7 +164,7 @@ impl Client {
     pub(crate) fn default_acl(&self) -> Vec<Acl> {
         match &self.attachment().protection {
             Protection::Fixed(acl) => acl.clone(),
-            Protection::Open | Protection::Inherit => vec![Acl::open()],
+            Protection::Open | Protection::Inherit => Acl::inherited(),
         }
     }
 
@@ -245,7 +245,7 @@ impl Client {
         reply.result.map_err(refused)
     }
 
-    /// Creates a znode that is open to everyone, unless the client has a default ACL.
+    /// Creates a znode that inherits its parent's ACL, unless the client has a default ACL.
     ///
     /// Returns the znode's path, including the sequence number if `mode` is sequential.
     ///

@@ -79,8 +79,8 @@ impl ConnectOptions {
 
     /// Sets the ACL of the znodes that recipes, `create` and transactions make.
     ///
-    /// Without it, `create` and transactions make open znodes. So do recipes, unless the client has
-    /// credentials: their znodes then get their parent's ACL, plus all permissions for the client.
+    /// Without it, they get their parent's ACL, plus all permissions for the client. Below an open
+    /// parent, they are open.
     #[must_use]
     pub fn default_acl(mut self, acl: Vec<Acl>) -> Self {
         self.protection = Protection::Fixed(acl);

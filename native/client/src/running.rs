@@ -2,7 +2,6 @@
 
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
-use otterkeeper_protocol::request::Error;
 use tokio::sync::mpsc;
 
 use crate::client::Client;
@@ -107,13 +106,6 @@ impl<R: Recipe> Running<R> {
         let mut out = RunnerOutput::default();
         self.runner.protection = self.client.attachment().protection.clone();
         act(&mut self.runner, &mut out);
-        if let Some(parent) = out.hidden_acl {
-            let cause = format!(
-                "permission denied to read the whole ACL of {parent}, which new znodes would get: \
-                 check the credentials, or choose an ACL with --acl (in Rust, `default_acl`)"
-            );
-            self.client.attachment().refusal = Some((Error::NoAuth, cause));
-        }
         for (id, request) in out.requests {
             let asker = Asker::Recipe(self.sender.clone(), id);
             // If the client is closed, `next_event` says so.

@@ -40,7 +40,7 @@ impl Client {
 }
 
 impl Transaction<'_> {
-    /// Creates a znode that is open to everyone, unless the client has a default ACL.
+    /// Creates a znode that inherits its parent's ACL, unless the client has a default ACL.
     pub fn create(self, path: &str, data: impl Into<Bytes>, mode: CreateMode) -> Self {
         let acl = self.client.default_acl();
         self.with(Op::Create {

@@ -4,6 +4,7 @@ pub(crate) mod cluster_report;
 pub mod framing;
 pub mod http;
 mod largest_subtrees;
+mod limit_warnings;
 pub(crate) mod memory;
 mod parts;
 pub(crate) mod refusal_cause;

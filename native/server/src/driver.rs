@@ -43,6 +43,7 @@ pub(crate) use self::changes::RoleChanges;
 pub use self::disk_status::DiskStatus;
 pub use self::handle::{Counters, NodeHandle, TooMany};
 pub use self::limits::ClientLimits;
+pub(crate) use self::limits::{NO_LIMIT, shown_limit};
 pub use self::traits::{ClientSink, PeerProbe, Storage, Transport};
 pub use crate::os::clock::Clock;
 

@@ -11,7 +11,7 @@ pub mod api;
 pub mod driver;
 pub mod internal;
 mod lifecycle;
-mod maintenance;
+pub mod maintenance;
 pub mod member;
 mod membership;
 pub mod migration;

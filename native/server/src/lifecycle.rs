@@ -448,6 +448,7 @@ const fn is_urgent(output: &Output) -> bool {
             NodeInput::Yield
                 | NodeInput::OldCopy
                 | NodeInput::Provisional(true)
+                | NodeInput::AskingPeers(true)
                 | NodeInput::FoundingLevel(_)
                 | NodeInput::EarlierPromise(_)
                 | NodeInput::PeerPromise { .. }

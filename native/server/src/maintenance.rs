@@ -1,5 +1,5 @@
 //! Periodic work beside the node: scheduled backups, samples of the metrics, and returning memory.
 
-pub(crate) mod backup;
+pub mod backup;
 pub(crate) mod memory;
 pub(crate) mod samples;

@@ -2,6 +2,8 @@
 
 mod bind;
 mod client_listeners;
+mod cluster_memory;
+mod corruption;
 mod facts;
 mod import_once;
 mod load;
@@ -17,6 +19,7 @@ mod stray_data;
 use core::cell::{Cell, OnceCell};
 use core::net::SocketAddr;
 use core::time::Duration;
+use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -35,15 +38,16 @@ use self::start::{Start, unusable};
 use self::stop::{StopSignals, leave};
 use crate::api::cluster_report::warm_up;
 use crate::api::http::{self, Site};
+use crate::api::warnings;
 use crate::api::zookeeper::Monitor;
 use crate::driver::budget::{self, Budget};
 use crate::driver::disk::Disk;
-use crate::driver::{Clock, DiskStatus, Driver, NodeHandle};
+use crate::driver::{Clock, DiskStatus, Driver, NO_LIMIT, NodeHandle};
 use crate::maintenance::{backup, memory};
 use crate::membership;
 use crate::migration::follower::Follower;
 use crate::os::open_files::{self, Purpose};
-use crate::os::{background, service_manager};
+use crate::os::{background, restart, service_manager};
 use crate::peer::{Links, Peers};
 use crate::settings::reload::Values;
 use crate::settings::{Settings, Setup, ZooCfg, check_sample};
@@ -100,6 +104,7 @@ impl Launch {
         if server.predecessor.clients.is_none() && server.predecessor.data_dir.is_some() {
             server.predecessor.clients.clone_from(&server.zk_listen);
         }
+        start::check_new_member(&server)?;
         if server.node.read_only_mode || follower.is_some() {
             // ZooKeeper's clients look for a server with a leader by this word.
             server.words.add("isro");
@@ -112,6 +117,13 @@ impl Launch {
             unused_keys: cfg.unused_keys,
             follower,
         })
+    }
+
+    /// Names the file that the settings came from, beside which the member remembers its cluster.
+    #[must_use]
+    pub fn with_settings_file(mut self, file: Option<&Path>) -> Self {
+        self.server.cluster_memory = file.and_then(cluster_memory::beside);
+        self
     }
 
     /// Sets how SIGHUP reads the settings again.
@@ -132,14 +144,18 @@ impl Launch {
         peer_proxy: Option<SocketAddr>,
     ) -> anyhow::Result<ExitCode> {
         let server = self.server;
-        let _last_lines = logging::start(server.log_level, server.log_json, colours)?;
+        let last_lines = logging::start(server.log_level, server.log_json, colours)?;
         for warning in warnings.iter().chain(&self.notes).chain(&self.unused_keys) {
             tracing::warn!("{warning}");
         }
         // One thread owns the node and every connection, so that they need no locks.
         let runtime = tokio::runtime::LocalRuntime::new()?;
         match runtime.block_on(serve(server, self.source, self.follower, peer_proxy)) {
-            Ok(()) => Ok(ExitCode::SUCCESS),
+            Ok(Ending::Stop) => Ok(ExitCode::SUCCESS),
+            Ok(Ending::Reload(reason)) => {
+                drop(last_lines);
+                Err(restart::exec(&reason)).context("cannot restart to reload the data")
+            }
             Err(error) => {
                 tracing::error!("{error:#}");
                 Ok(ExitCode::FAILURE)
@@ -148,14 +164,22 @@ impl Launch {
     }
 }
 
+/// Why a member ends without an error.
+enum Ending {
+    Stop,
+    /// Its memory is corrupt, as this message says, and its files are sound.
+    Reload(String),
+}
+
 async fn serve(
     server: Setup,
     source: Source,
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Ending> {
     // Loading can take long, and a SIGHUP meanwhile must not end the process.
-    let reloadable = reload::listen(source, &server)?;
+    let source = Rc::new(source);
+    let reloadable = reload::listen(Rc::clone(&source), &server)?;
     let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
     let mut start = Start::check(&server, &intent)?;
     if !start.has_cluster && server.predecessor.is_from_zoo_cfg {
@@ -201,18 +225,19 @@ async fn serve(
 
     let cluster = tokio::select! {
         biased;
-        () = stop.next() => return Ok(()),
+        () = stop.next() => return Ok(Ending::Stop),
         formed = peers.lifecycle().formed() => formed.map_err(|why| anyhow!(why))?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
     let boot = async {
         import_once::spend(&server).await?;
+        cluster_memory::write(&server, peers.lifecycle()).await;
         let store = match store {
             Some(store) => Ok(store),
             None => reopen_store(&server, &peers, &wait_for_space).await,
         };
         let started = start_node(&server, &cluster, store.with_context(unusable)?, &peers);
-        let (driver, node) = started.await.with_context(unusable)?;
+        let (driver, node, scrubber) = started.await.with_context(unusable)?;
         wait_for_space.set(true);
         node.set_limits(server.limits, peers.budget().enforced_share());
         reload::follow(reloadable, &node);
@@ -220,11 +245,11 @@ async fn serve(
         peers.lifecycle().attach(node.clone());
         // The node must promise nothing that a restart would forget.
         peers.lifecycle().stored().await;
-        anyhow::Ok((driver, node))
+        anyhow::Ok((driver, node, scrubber))
     };
-    let (driver, node) = tokio::select! {
+    let (driver, node, scrubber) = tokio::select! {
         biased;
-        () = stop.next() => return Ok(()),
+        () = stop.next() => return Ok(Ending::Stop),
         message = peers.lifecycle().refused() => bail!("{message}"),
         started = boot => started?,
         never = zookeeper.serve_words(&server.words) => match never {},
@@ -233,6 +258,9 @@ async fn serve(
     let has_replaced =
         move || lifecycle.look(|lifecycle, _| lifecycle.record().has_replaced_zookeeper());
     spawn_local(old_server::watch(server.data.clone(), has_replaced));
+    if let Some(warning) = warnings::of_member_port(&peers) {
+        tracing::warn!("{}", warning.message);
+    }
     warm_up::begin(&peers, &node, server.ready_wait);
     spawn_local(http::config_acl::repair(node.clone()));
     node.set_peer_probe(Box::new(peers.clone()));
@@ -256,7 +284,8 @@ async fn serve(
         zookeeper.serve(monitor).await;
     });
 
-    drive(driver, &peers, &wait_for_space, (node, stop)).await
+    let corruption = corruption::calls_for_reload(&scrubber, &source);
+    drive(driver, &peers, &wait_for_space, (node, stop), corruption).await
 }
 
 /// Locks the data directory and starts the lifecycle. The log stays open unless an import may
@@ -317,7 +346,7 @@ async fn start_node(
     cluster: &Cluster,
     store: Store,
     peers: &Peers,
-) -> anyhow::Result<(Driver<Disk, Links>, NodeHandle)> {
+) -> anyhow::Result<(Driver<Disk, Links>, NodeHandle, Rc<Scrubber>)> {
     let mut config = server.node.clone();
     config.replica = peers.lifecycle().identity().replica.number();
     config.members = peers
@@ -358,10 +387,10 @@ async fn start_node(
     });
     spawn_local(Rc::clone(&scrubber).watch_directory());
     if !server.scrub_interval.is_zero() {
-        spawn_local(scrubber.run(server.scrub_interval));
+        spawn_local(Rc::clone(&scrubber).run(server.scrub_interval));
     }
     backup::start(&server.backups, &cluster.id, &node);
-    Ok((driver, node))
+    Ok((driver, node, scrubber))
 }
 
 /// Runs a member until it is to stop, until the other members refuse it, or until its disk fails.
@@ -370,11 +399,17 @@ async fn drive(
     peers: &Peers,
     wait_for_space: &WaitForSpace,
     (node, mut stop): (NodeHandle, StopSignals),
-) -> anyhow::Result<()> {
+    corruption: impl Future<Output = String>,
+) -> anyhow::Result<Ending> {
     let mut driving = spawn_local(driver.run());
     let stopped = async {
-        stop.next().await;
-        service_manager::stopping();
+        let ending = tokio::select! {
+            () = stop.next() => {
+                service_manager::stopping();
+                Ending::Stop
+            }
+            reason = corruption => Ending::Reload(reason),
+        };
         peers.send_candidacy(&node, true);
         let leave = async {
             leave(&node).await;
@@ -383,14 +418,14 @@ async fn drive(
         };
         // A second signal ends it at once.
         tokio::select! {
-            () = stop.next() => {}
-            () = leave => {}
+            () = stop.next() => Ending::Stop,
+            () = leave => ending,
         }
     };
-    let refused = tokio::select! {
+    let outcome = tokio::select! {
         biased;
-        () = stopped => None,
-        message = peers.lifecycle().refused() => Some(message),
+        ending = stopped => Ok(ending),
+        message = peers.lifecycle().refused() => Err(anyhow!(message)),
         ended = &mut driving => {
             let panicked = "the driver panicked; this is a bug, please report it";
             let Err(message) = ended.context(panicked)?;
@@ -401,18 +436,14 @@ async fn drive(
     // Dropping the driver waits until the disk threads have written what is queued.
     driving.abort();
     let _ = driving.await;
-    if let Some(message) = refused {
-        bail!("{message}");
-    }
-    tracing::info!("stopped");
-    Ok(())
+    outcome.inspect(|_| tracing::info!("stopped"))
 }
 
 /// Raises the limit of open files, and says if it is too low for all clients.
 fn make_room_for_clients(connections: u32) {
     open_files::raise_limit();
     let room = open_files::room_for(Purpose::Session);
-    if room < connections.into() {
+    if connections != NO_LIMIT && room < connections.into() {
         tracing::warn!(
             "this process may open only {} files, enough for about {room} clients instead of the \
              {connections} allowed by --connections: raise LimitNOFILE in the systemd unit, or \

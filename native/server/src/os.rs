@@ -13,6 +13,7 @@ pub(crate) mod clock;
 pub(crate) mod memory;
 pub mod open_files;
 pub(crate) mod process;
+pub mod restart;
 pub(crate) mod service_manager;
 pub(crate) mod systemd;
 pub mod text_file;

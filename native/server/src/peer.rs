@@ -75,6 +75,8 @@ struct Shared {
     /// This process, as another one may claim to be the same member.
     process: RefCell<Option<Process>>,
     warnings: Warnings,
+    /// Why the last lookup of a server's name has failed.
+    failed_lookups: RefCell<BTreeMap<NodeId, String>>,
     budget: Cell<Budget>,
     /// No setting of a server changes those that concern peers.
     limits: Limits,
@@ -142,6 +144,7 @@ impl Peers {
             peers: RefCell::new(peers),
             process: RefCell::default(),
             warnings: Warnings::default(),
+            failed_lookups: RefCell::default(),
             budget: Cell::default(),
             limits: Limits::default(),
             held,

@@ -50,8 +50,8 @@ pub struct Security {
     pub(crate) other_member_secrets: Vec<Secret>,
     /// Accepted in addition to `admin_token`, while that is being changed.
     pub(crate) other_admin_tokens: Vec<Secret>,
-    /// What other machines can do although only some of them should.
-    pub(crate) unprotected: Vec<Unprotected>,
+    /// Whether other machines reach the port for members, and need neither secret nor certificate.
+    pub(crate) has_open_member_port: bool,
     /// The warning about secrets in files that every user can read.
     pub(crate) readable_secrets: Option<String>,
     /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
@@ -97,41 +97,6 @@ pub(crate) enum PortTls {
     Off,
     Optional,
     Required,
-}
-
-/// Something that every program can do which reaches the server.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Unprotected {
-    /// Change the members.
-    Administration,
-    /// Pose as a member.
-    Membership,
-}
-
-impl Unprotected {
-    pub(crate) const ALL: [Self; 2] = [Self::Administration, Self::Membership];
-
-    /// Its name in the metrics.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Administration => "administration",
-            Self::Membership => "membership",
-        }
-    }
-
-    /// What an operator should know of it.
-    pub(crate) const fn message(self) -> &'static str {
-        match self {
-            Self::Administration => {
-                "anyone who can reach this server can remove members: set --admin-token or \
-                 --admin-listen"
-            }
-            Self::Membership => {
-                "anyone who can reach this server can impersonate a member: set --member-secret \
-                 or --member-ca"
-            }
-        }
-    }
 }
 
 /// Whether clients are asked for a certificate, in ZooKeeper's words.
@@ -214,11 +179,14 @@ impl fmt::Debug for Secret {
 }
 
 impl Security {
-    /// Whether only administrators may change the cluster.
+    /// Whether the settings say who administers. Otherwise, the members' machines do.
     pub(crate) const fn guards_administration(&self) -> bool {
-        self.admin_token.is_some()
-            || !self.admin_certificates.is_empty()
-            || self.admin_listen.is_some()
+        self.has_admin_credentials() || self.admin_listen.is_some()
+    }
+
+    /// Whether administrators must show a token or a certificate.
+    pub(crate) const fn has_admin_credentials(&self) -> bool {
+        self.admin_token.is_some() || !self.admin_certificates.is_empty()
     }
 
     pub(crate) fn is_admin_token(&self, given: &[u8]) -> bool {
@@ -254,18 +222,6 @@ impl Security {
         let short = |subject: &str| subject.replace(", ", ",");
         let mut known = self.admin_certificates.iter();
         known.any(|known| short(known) == short(subject))
-    }
-
-    /// Finds what is unprotected on a server that listens at this address and may have other members.
-    pub(crate) fn find_unprotected(&mut self, listen: &str, is_alone: bool) {
-        let administration = self.admin_listen.as_deref().unwrap_or(listen);
-        let proves = self.admin_token.is_some() || !self.admin_certificates.is_empty();
-        if !proves && !is_loopback(administration) {
-            self.unprotected.push(Unprotected::Administration);
-        }
-        if !is_alone && !self.guards_members() && !is_loopback(listen) {
-            self.unprotected.push(Unprotected::Membership);
-        }
     }
 
     /// Adds to `wrong` what does not fit together.
@@ -352,29 +308,6 @@ pub(crate) fn is_loopback(address: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn what_is_unprotected_is_known() {
-        let check = |listen: &str, is_alone, security: &Security, expected: &[Unprotected]| {
-            let mut security = security.clone();
-            security.find_unprotected(listen, is_alone);
-            assert_eq!(security.unprotected, expected, "{listen}");
-        };
-        let all = Unprotected::ALL;
-        let none = Security::default();
-        check("127.0.0.1:1", false, &none, &[]);
-        check("localhost:1", false, &none, &[]);
-        check("0.0.0.0:1", false, &none, &all);
-        check("keeper:1", true, &none, &all[..1]);
-        let mut some = none.clone();
-        some.admin_listen = Some("127.0.0.1:2".into());
-        check("0.0.0.0:1", false, &some, &all[1..]);
-        some.admin_listen = Some("0.0.0.0:2".into());
-        some.member_secret = Secret::read("otter").ok();
-        check("0.0.0.0:1", false, &some, &all[..1]);
-        some.admin_token = Secret::read("otter").ok();
-        check("0.0.0.0:1", false, &some, &[]);
-    }
 
     #[test]
     fn a_secret_is_read_and_never_shown() {

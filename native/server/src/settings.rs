@@ -41,6 +41,8 @@ use otterkeeper_node::service::tree::Tree;
 use self::setting::Value;
 use crate::driver::budget;
 use crate::os::address::{host_of, is_any};
+use crate::security::is_loopback;
+use crate::storage::identity::RandomId;
 
 /// Values that were given for settings, by the name of the setting and not yet checked.
 #[derive(Deserialize, Default, Clone, Debug)]
@@ -101,6 +103,16 @@ impl Settings {
     pub(crate) fn close_admin_server(&mut self, cfg: &ZooCfg) -> Option<String> {
         cfg.settings.get("commands-listen")?;
         self.0.remove("commands-listen")?.pop()
+    }
+
+    /// Adds a random token for administrators unless there is one. Returns whether it did.
+    pub(crate) fn generate_admin_token(&mut self) -> std::io::Result<bool> {
+        let is_missing = self.given("admin-token").is_none();
+        if is_missing {
+            self.0
+                .insert("admin-token", vec![RandomId::draw()?.to_string()]);
+        }
+        Ok(is_missing)
     }
 
     /// The first value that was given for a setting, unchecked.
@@ -169,7 +181,7 @@ impl Settings {
         server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
         security.readable_secrets = self.readable_secrets();
-        security.find_unprotected(&server.listen, server.is_alone);
+        security.has_open_member_port = !security.guards_members() && !is_loopback(&server.listen);
         let own = server.advertise.as_ref().or(server.members.get(&id));
         server
             .members
@@ -521,8 +533,10 @@ mod tests {
             .split("```toml\n")
             .nth(1)
             .and_then(|rest| rest.split("```").next());
-        let settings: Settings = toml::from_str(sample.expect("there is a sample")).unwrap();
-        assert_eq!(settings.into_setup().unwrap().members.len(), 3);
+        let sample = sample.expect("there is a sample").replace("\"@", "\"");
+        let setup = parse(&sample).unwrap().into_setup().unwrap();
+        assert_eq!(setup.members.len(), 3);
+        assert!(!setup.security.has_open_member_port);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Arguments that several commands take, and the errors for invalid ones.
 
+pub(crate) mod lock_wait;
 pub(crate) mod misused;
 pub(crate) mod payload;
 pub(crate) mod place;

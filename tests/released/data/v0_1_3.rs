@@ -171,6 +171,7 @@ fn an_interrupted_restore_or_recovery_serves_only_once_it_is_repeated() {
         let data = format!("--data={}", cluster.data(0).display());
         let mut words = vec![command, "--id=1", &data];
         words.extend((command == "restore").then_some(&*backup));
+        words.push("--no-wait");
         wait_for_success(&words);
         cluster.run(0);
         cluster.wait(0);

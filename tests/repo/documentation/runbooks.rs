@@ -11,10 +11,11 @@ use self::clients::Clients;
 use self::machines::{Machines, runbook, runbooks};
 
 /// The sections that the tests below follow.
-const FOLLOWED: [&str; 14] = [
+const FOLLOWED: [&str; 15] = [
     "add-a-learner",
     "add-a-member",
     "back-up",
+    "begin-afresh",
     "move-a-member",
     "never-two-clusters",
     "read-without-a-leader",
@@ -31,7 +32,11 @@ const FOLLOWED: [&str; 14] = [
 #[test]
 fn every_runbook_is_followed() {
     let sections: BTreeSet<String> = runbooks().map(|block| block.section).collect();
-    assert_eq!(sections, FOLLOWED.map(str::to_owned).into());
+    // The last release has fewer. A test fails if the section that it follows is missing.
+    assert!(
+        sections.is_subset(&FOLLOWED.map(str::to_owned).into()),
+        "{sections:?}"
+    );
     let source = include_str!("runbooks.rs");
     for section in FOLLOWED {
         assert!(
@@ -126,7 +131,7 @@ fn the_writes_of_a_halted_member_are_saved() {
 
 #[test]
 fn a_backup_is_restored() {
-    let mut machines = Machines::start();
+    let mut machines = Machines::start_with_short_sessions();
     let clients = Clients::start(&machines, 6);
     let saved = clients.acknowledged();
     machines.follow("back-up");
@@ -147,7 +152,7 @@ fn a_backup_is_restored() {
 
 #[test]
 fn restoring_on_every_machine_ends_in_one_cluster() {
-    let mut machines = Machines::start();
+    let mut machines = Machines::start_with_short_sessions();
     let clients = Clients::start(&machines, 6);
     machines.follow("back-up");
     let [put_away, restore] = &runbook("restore-a-backup")[..] else {
@@ -185,7 +190,7 @@ fn restoring_on_every_machine_ends_in_one_cluster() {
 
 #[test]
 fn a_lost_majority_is_recovered() {
-    let mut machines = Machines::start();
+    let mut machines = Machines::start_with_short_sessions();
     let clients = Clients::start(&machines, 6);
     let saved = clients.acknowledged();
     machines
@@ -227,10 +232,11 @@ fn a_member_without_a_leader_is_read() {
 
 #[test]
 fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
-    let mut machines = Machines::start();
+    let mut machines = Machines::start_with_short_sessions();
     machines
         .operator
         .type_in("otterkeeper create /kept precious --server 10.0.0.1:8080");
+    let before = token(&mut machines);
     for id in 1..=3 {
         machines.operator.stop(id);
         let log = machines
@@ -243,4 +249,31 @@ fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
     machines
         .operator
         .wait_for_output("otterkeeper get /kept", "precious");
+    // The last release's runbook imports the znodes into an empty cluster.
+    if runbook("salvage-a-damaged-directory")[0].contains("--backup") {
+        assert!(token(&mut machines) > before);
+    }
+}
+
+fn token(machines: &mut Machines) -> u64 {
+    let lock = "otterkeeper lock /job -- printenv OTTERKEEPER_TOKEN";
+    machines.operator.type_in(lock).trim().parse().unwrap()
+}
+
+#[test]
+fn a_cluster_begins_afresh_only_on_purpose() {
+    let mut machines = Machines::start();
+    machines.operator.type_in("otterkeeper create /old");
+    (1..=3).for_each(|id| machines.operator.lose(id));
+    machines
+        .operator
+        .type_in("# On every machine\nsystemctl start otterkeeper");
+    (1..=3).for_each(|id| {
+        machines
+            .operator
+            .wait_for_log(id, "otterkeeper.toml.cluster")
+    });
+    machines.follow("begin-afresh");
+    machines.wait_for_voters(&[1, 2, 3]);
+    machines.operator.type_in("otterkeeper create /old");
 }

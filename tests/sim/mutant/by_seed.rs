@@ -139,6 +139,13 @@ const IN_A_LIFECYCLE: Hunts<Episode> = &[
     (Flaw::ReplacementTakenForOldCopy, Episode::ReplacementBesideLaggard, Property::NoHalt),
     (Flaw::OldCopyAdmitted, Episode::OldImage, Property::ShortLogStopsStart),
     (Flaw::SoleVoterNotMarked, Episode::SoleVotersImage, Property::ShortLogStopsStart),
+    (Flaw::StrangerAdmitted, Episode::Stranger, Property::Permissions),
+    (Flaw::WeakerServerAdded, Episode::WeakerServer, Property::Permissions),
+    (Flaw::SupersededServes, Episode::Superseded, Property::OneHistory),
+    (Flaw::RestoreServesAtOnce, Episode::Disaster, Property::OneHolder),
+    (Flaw::ClusterForgotten, Episode::Disaster, Property::OneHistory),
+    (Flaw::WritesWithoutDirectory, Episode::LostDirectory, Property::NoLostWrite),
+    (Flaw::CorruptMemoryServes, Episode::CorruptMemory, Property::StateMachineSafety),
     // Fault phases find these too. Here they prove that a life exercises the same checks.
     (Flaw::ServesWithoutLease, Episode::Laggards, Property::OneHolder),
     (Flaw::SessionsSurviveRestore, Episode::Disaster, Property::NoSessionOutlivesHistory),

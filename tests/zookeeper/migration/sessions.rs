@@ -18,10 +18,10 @@ fn resumes(cluster: &Cluster, password: &[u8]) -> bool {
     wire.frame().expect("it answers")[8..16] == SESSION.to_be_bytes()
 }
 
-fn start(cluster: &mut Cluster, command: &str, source: &Path) {
+fn start(cluster: &mut Cluster, command: &[&str], source: &Path) {
     let (source, data) = (source.display(), cluster.data(0));
     let data = format!("--data={}", data.display());
-    let done = otterkeeper(&[command, "--id=1", &data, &source.to_string()]);
+    let done = otterkeeper(&[command, &["--id=1", &data, &source.to_string()]].concat());
     assert!(done.status.success(), "{done:?}");
     cluster.run(0);
     cluster.wait(0);
@@ -31,7 +31,7 @@ fn start(cluster: &mut Cluster, command: &str, source: &Path) {
 fn a_session_survives_the_import_and_a_crash_but_not_a_restore() {
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper/migration/files/3.9.5");
     let mut cluster = Cluster::prepare(1, &[TOKEN]);
-    start(&mut cluster, "import-zookeeper", &files);
+    start(&mut cluster, &["import-zookeeper"], &files);
     assert!(!resumes(&cluster, &[0; 16]));
     assert!(resumes(&cluster, &PASSWORD));
 
@@ -48,6 +48,6 @@ fn a_session_survives_the_import_and_a_crash_but_not_a_restore() {
     wait_for_success(&["backup", &file, "--server", &server, TOKEN]);
     cluster.kill(0);
     cluster.wipe(0, false);
-    start(&mut cluster, "restore", &backup);
+    start(&mut cluster, &["restore", "--no-wait"], &backup);
     assert!(!resumes(&cluster, &PASSWORD));
 }

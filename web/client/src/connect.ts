@@ -2,7 +2,7 @@
 
 import { Client } from "./client.js";
 import { ConnectionError } from "./errors.js";
-import { OPEN, fromAcl, integer, known } from "./messages.js";
+import { INHERITED, fromAcl, integer, known } from "./messages.js";
 import { type Runtime, type WebSocketLike, realRuntime } from "./runtime.js";
 import { Session } from "./session.js";
 import type { Abortable, Acl, Credentials } from "./types.js";
@@ -82,7 +82,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
     acl?.map(fromAcl),
   );
   const session = new Session(engine, runtime, urls, requestTimeout);
-  const client = new Client(session, acl ?? OPEN);
+  const client = new Client(session, acl ?? INHERITED);
   try {
     await abortable(attach(session, connectTimeout), signal);
     if (auth) await client.authenticate(auth, { signal });

@@ -20,7 +20,7 @@ const SERVERS: &str = "(package(otterkeeper-tests) - test(/^(sim|repo::tidy|\
 
 /// The tests of the documentation follow the last release's manual if they are given one.
 pub(super) const PROGRAMS: &str =
-    "test(/^(released::programs|repo::documentation::(commands|runbooks))::/)";
+    "test(/^(released::programs|repo::documentation::(commands|runbooks))::/) - test(/afresh/)";
 pub(crate) const NEMESIS: &str = "test(/^nemesis::/)";
 pub(super) const ROLLOUT: &str = "test(/^released::rolling::/)";
 pub(super) const PACKAGES: &str = "test(/^server::packages::/)";

@@ -298,6 +298,20 @@ bugs! {
     ClosesReadersOnFullLink = "closes-readers-on-full-link",
     /// A leader leaves old data at its feature level until an operator raises it.
     OldLevelKept = "old-level-kept",
+    /// A member without a secret believes any server that claims to know a newer configuration.
+    StrangerAdmitted = "stranger-admitted",
+    /// A server is added although it demands less of clients than the leader does.
+    WeakerServerAdded = "weaker-server-added",
+    /// A member that returns after `recover` has replaced its cluster serves again.
+    SupersededServes = "superseded-serves",
+    /// A restored cluster grants locks at once, while clients of the lost one still hold them.
+    RestoreServesAtOnce = "restore-serves-at-once",
+    /// Servers that have all lost their disks found an empty cluster.
+    ClusterForgotten = "cluster-forgotten",
+    /// A member whose data directory is gone keeps acknowledging writes.
+    WritesWithoutDirectory = "writes-without-directory",
+    /// A member whose memory has failed its digest keeps serving.
+    CorruptMemoryServes = "corrupt-memory-serves",
 }
 
 impl Flaw {

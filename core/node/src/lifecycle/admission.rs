@@ -30,6 +30,7 @@ impl Lifecycle {
         node: Option<View<'_>>,
     ) -> Result<(), Refusal> {
         self.now = self.now.max(now);
+        self.check_takes_peers(node).map_err(Refusal::temporary)?;
         let (from, own) = (peer.from, self.settings.id);
         if peer.to != own {
             return Err(Refusal::temporary(format!(
@@ -99,6 +100,8 @@ impl Lifecycle {
         }
         self.refuse_proven_twin(peer, node)?;
         self.refuse_if_old_copy(peer, node)?;
+        self.refuse_stranger(peer, node)
+            .map_err(Refusal::temporary)?;
         self.clear_twin(peer);
         self.note_logins(peer);
         if node.configuration_index() < since {
@@ -140,6 +143,15 @@ impl Lifecycle {
     /// # Errors
     /// Why it cannot.
     pub fn vet(&self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), String> {
+        self.check_can_join(peer, node)?;
+        self.check_protection(peer, node)
+    }
+
+    pub(super) fn check_can_join(
+        &self,
+        peer: &Greeting,
+        node: Option<View<'_>>,
+    ) -> Result<(), String> {
         self.compare_levels(peer, node)?;
         let id = peer.from;
         match (peer.belongs_to(), self.cluster()) {

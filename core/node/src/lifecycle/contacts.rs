@@ -5,6 +5,7 @@ use alloc::string::String;
 
 use super::greeting::{Greeting, NoReply, Process};
 use super::record::State;
+use super::successor::Asking;
 use super::{Addresses, Lifecycle, Output};
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
@@ -56,13 +57,20 @@ impl Contacts {
 impl Lifecycle {
     /// The last reply of a listed server. Unlike a greeting, it comes from the listed address.
     pub(super) fn reply_of(&self, id: NodeId) -> Option<&Result<Greeting, NoReply>> {
-        let address = self.settings.listed.get(&id)?.clone();
-        self.contacts.by_address.get(&(id, address))?.reply.as_ref()
+        self.outcome_at(id, self.settings.listed.get(&id)?)
     }
 
     pub(super) fn reply_from(&self, id: NodeId, address: &str) -> Option<&Greeting> {
+        self.outcome_at(id, address)?.as_ref().ok()
+    }
+
+    pub(super) fn outcome_at(
+        &self,
+        id: NodeId,
+        address: &str,
+    ) -> Option<&Result<Greeting, NoReply>> {
         let contact = self.contacts.by_address.get(&(id, address.into()))?;
-        contact.reply.as_ref()?.as_ref().ok()
+        contact.reply.as_ref()
     }
 
     pub(super) fn replies(&self) -> impl Iterator<Item = &Greeting> {
@@ -92,8 +100,9 @@ impl Lifecycle {
         if let Some(node) = node.filter(|it| !self.is_removed(*it)) {
             // A member without a connection may have lost its disk, and be about to found a rival.
             let members = node.configuration().members().iter();
-            let away = members.filter(|it| !self.contacts.linked.contains_key(&it.id));
-            for member in away {
+            let is_away = |id| !self.contacts.linked.contains_key(id);
+            for member in members.filter(|member| is_away(&member.id) || self.asking != Asking::No)
+            {
                 let address = self.replacement(member.id, &member.address);
                 targets.insert((member.id, address.unwrap_or(&member.address).clone()));
             }
@@ -197,6 +206,9 @@ impl Lifecycle {
 
     /// Learns from a greeting, or from the reply to one.
     pub(super) fn greeted(&mut self, peer: &Greeting, node: Option<View<'_>>) {
+        if self.check_takes_peers(node).is_err() {
+            return;
+        }
         self.note_rival(peer, node);
         if self.contribution().is_some() && self.settings.listed.contains_key(&peer.from) {
             let seen = (peer.process.clone(), peer.cluster.is_some());

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::greeting::Greeting;
 use super::record::{Cluster, Founder, History, Origin, State};
+use super::settings::ClusterMemory;
 use super::{Lifecycle, Output};
 use crate::base::id::Index;
 use crate::base::time::Span;
@@ -28,8 +29,18 @@ impl Lifecycle {
         self.record.history().is_none() && !may_found
     }
 
-    pub(super) const fn settings_allow_founding(&self) -> bool {
-        !self.settings.joins && self.settings.cluster_id.is_none()
+    pub(super) fn settings_allow_founding(&self) -> bool {
+        let settings = &self.settings;
+        // A package starts as a single server, which its operator then gives peers.
+        let remembers = (settings.memory.as_ref())
+            .is_some_and(|memory| !memory.was_alone || settings.listed.len() == 1)
+            && !self.has_planted_bug(Flaw::ClusterForgotten);
+        !settings.joins && settings.cluster_id.is_none() && !remembers
+    }
+
+    /// Takes note that the next start will have this memory.
+    pub fn remember(&mut self, memory: ClusterMemory) {
+        self.settings.memory = Some(memory);
     }
 
     /// If all listed servers have lost their disks, only an unlisted member can tell them that

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::import_rules::{Import, Report};
 use super::logins::Logins;
+use super::protection::Demands;
 use super::record::{Cluster, Origin, State, Uid};
 use super::{Addresses, Lifecycle};
 use crate::base::id::{NodeId, ReplicaId};
@@ -44,6 +45,8 @@ pub struct Greeting {
     /// Present while its cluster may be a mirror.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub logins: Option<Logins>,
+    /// Absent up to release 0.1.6.
+    pub demands: Option<Demands>,
     /// The newest feature level that it supports; 0 from releases before 0.1.2.
     pub supports: u32,
 
@@ -59,6 +62,8 @@ pub struct Greeting {
     pub age: Option<Span>,
     pub level: u32,
     pub serves: bool,
+    /// Whether it has served at any time since its start.
+    pub has_served: bool,
     pub yielded_to: Option<Uid>,
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub limits_memory: bool,
@@ -137,7 +142,6 @@ impl Lifecycle {
             State::Yielded { to, .. } => Some(to),
             _ => None,
         };
-        let is_ready = node.is_some_and(|it| it.outage().is_none());
         Greeting {
             from: settings.id,
             to,
@@ -157,6 +161,7 @@ impl Lifecycle {
             logins: node
                 .is_none_or(|node| !node.machine().initialised() || node.machine().is_mirror())
                 .then_some(settings.logins),
+            demands: Some(settings.demands.clone()),
             supports: FEATURE_LEVEL,
             joins: self.is_joining(),
             report: self.contribution().cloned(),
@@ -164,7 +169,8 @@ impl Lifecycle {
             origin: history.map(|it| it.origin).unwrap_or_default(),
             age: self.age(),
             level: self.level(node),
-            serves: is_ready && !self.is_provisional() && yielded_to.is_none(),
+            serves: node.is_some_and(|node| self.serves(node)),
+            has_served: self.has_been_ready,
             yielded_to,
             limits_memory: history.is_some_and(|it| it.limits_memory),
             supersedes: self.supersedes().to_vec(),

@@ -10,6 +10,7 @@ use super::greeting::Greeting;
 use super::old_copies::Served;
 use super::record::Origin;
 use super::record::State;
+use super::successor::Asking;
 use super::{Lifecycle, Output};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
@@ -41,6 +42,9 @@ impl Lifecycle {
             inputs.push(NodeInput::OldCopy);
         } else if self.is_provisional() {
             inputs.push(NodeInput::Provisional(true));
+        } else if self.asking == Asking::Wanted {
+            self.asking = Asking::Since(self.now);
+            inputs.push(NodeInput::AskingPeers(true));
         }
         self.out.extend(inputs.into_iter().map(Output::Tell));
     }
@@ -48,6 +52,7 @@ impl Lifecycle {
     pub(super) fn follow_node(&mut self, node: View<'_>) {
         self.has_moved = self.has_moved.or_else(|| self.is_elsewhere(node));
         self.served = self.served.max(Served::now(node));
+        self.has_been_ready |= self.serves(node);
         self.establish_if_joined(node, None);
         self.follow_mirror(node);
         let level = self.level(Some(node));
@@ -57,6 +62,14 @@ impl Lifecycle {
             self.record.promise = self.settings.promise;
             self.emit(Output::Remember(self.record.clone()));
         }
+    }
+
+    /// The node hears of a new state a moment after the lifecycle has entered it.
+    pub(super) fn serves(&self, node: View<'_>) -> bool {
+        node.outage().is_none()
+            && matches!(self.record.state, State::Member(_))
+            && !self.is_provisional()
+            && self.asking == Asking::No
     }
 
     /// Ends the provisional state for good, so that no later peer list can stop this cluster.

@@ -7,6 +7,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::greeting::{Greeting, Refusal};
+use super::protection::PeerTrust;
 use super::record::Uid;
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
@@ -139,7 +140,9 @@ impl Lifecycle {
                  stop it and start this server again with its data. Otherwise, {message}",
                 peer.address, peer.from
             ));
-        } else if self.settings.authenticates_peers && served != Served::WithOthers {
+        } else if self.settings.peer_trust == PeerTrust::Authenticated
+            && served != Served::WithOthers
+        {
             self.amend(Output::Store, |own| own.forgotten = Some(commit));
             self.emit(Output::Tell(NodeInput::OldCopy));
             self.announce();

@@ -237,7 +237,11 @@ impl Lifecycle {
         let member = &mut candidate.member;
         let peer = reply.as_ref().map_err(|why| why.explain(&member.address))?;
         self.check_no_rival()?;
-        self.vet(peer, Some(node))?;
+        self.check_can_join(peer, Some(node))?;
+        // The servers of a swap or a mirror are founders, whose settings may differ.
+        if matches!(candidate.reason, Reason::AutoJoin(_)) {
+            self.check_protection(peer, Some(node))?;
+        }
         let fits = match (candidate.reason, &peer.report) {
             // It belongs to this cluster already if an earlier attempt was abandoned.
             (Reason::Swap, None) => peer.cluster.is_some(),

@@ -7,6 +7,7 @@ use core::fmt::Display;
 
 use super::greeting::Greeting;
 use super::record::{History, Origin, State, Uid};
+use super::successor::Asking;
 use super::{Lifecycle, Output};
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
@@ -128,15 +129,19 @@ impl Lifecycle {
         };
         let is_outranked = rival.has_yielded || rival.claims_us && rival.is_older && peer.serves;
         if is_outranked && node.is_some_and(|node| self.may_yield(own, node)) {
-            self.enter(State::Yielded {
-                own: own.clone(),
-                to: rival.cluster,
-            });
+            self.yield_to(rival.cluster);
+        } else if self.rivals.len() < LIMIT {
+            self.rivals.insert(peer.from, rival);
+        }
+    }
+
+    pub(super) fn yield_to(&mut self, to: Uid) {
+        if let State::Member(own) = self.record.state.clone() {
+            self.asking = Asking::No;
+            self.enter(State::Yielded { own, to });
             self.emit(Output::Tell(NodeInput::Yield));
             self.rivals.clear();
             self.announce();
-        } else if self.rivals.len() < LIMIT {
-            self.rivals.insert(peer.from, rival);
         }
     }
 

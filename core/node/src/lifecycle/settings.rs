@@ -6,6 +6,7 @@ use alloc::string::String;
 use super::Addresses;
 use super::import_rules::{Fingerprint, Report};
 use super::logins::Logins;
+use super::protection::{Demands, PeerTrust};
 use super::record::{History, Uid};
 use crate::base::id::{Index, NodeId};
 use crate::base::time::Span;
@@ -38,14 +39,15 @@ pub struct Settings {
     pub is_learner: bool,
     /// The only cluster that this server may belong to.
     pub cluster_id: Option<Uid>,
+    pub memory: Option<ClusterMemory>,
     /// How long an empty server listens for an existing cluster before it founds one.
     pub discovery: Span,
     /// With `auto-join`: how long a member must be silent before it is replaced.
     pub auto_join: Option<Span>,
     /// The node's [`promise`](crate::config::NodeConfig::promise).
     pub promise: Span,
-    /// Whether every peer must prove that it is a member.
-    pub authenticates_peers: bool,
+    pub peer_trust: PeerTrust,
+    pub demands: Demands,
     pub logins: Logins,
     /// Overrides the finding that this replica has forgotten this entry.
     pub forget_old_copy: Option<Index>,
@@ -55,6 +57,15 @@ pub struct Settings {
     /// Whether that data is in the directory's parent, and so probably this server's own.
     pub is_in_data_dir: bool,
     pub planted: Option<Flaw>,
+}
+
+/// A note outside the data directory that it has held a cluster. It only forbids founding.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClusterMemory {
+    /// Where it is, for the operator.
+    pub place: String,
+    /// Whether the server had no peer list.
+    pub was_alone: bool,
 }
 
 /// What is in the directories that `zoo.cfg` names.

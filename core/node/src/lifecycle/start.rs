@@ -11,6 +11,7 @@ use super::import_rules::AFTER_A_RERUN;
 use super::old_copies::{Acknowledged, Served};
 use super::record::{Cluster, History, Origin, Record, Stage, State, Uid};
 use super::settings::{Intent, Settings};
+use super::successor::Asking;
 use super::take_over::TakeOver;
 use super::{Lifecycle, Output};
 use crate::base::time::{Span, Time};
@@ -54,6 +55,8 @@ impl Lifecycle {
             now,
             has_stopped: false,
             served: Served::Never,
+            has_been_ready: false,
+            asking: Asking::No,
             has_moved: None,
             twins: BTreeMap::new(),
             contacts: Contacts::default(),
@@ -91,6 +94,9 @@ impl Lifecycle {
 
     fn check(&self) -> Result<Plan, String> {
         let history = self.record.history();
+        if history.is_none() {
+            self.settings.check_new_member()?;
+        }
         match (&self.intent, &self.record.state) {
             (Intent::Recover, _) => history.map(|it| Plan::Recover(Box::new(it.clone()))).ok_or_else(|| "it is empty and never belonged to a cluster".into()),
             (Intent::Restore | Intent::Import, _) if history.is_some() => {
@@ -185,6 +191,7 @@ impl Lifecycle {
             self.amend(Output::Store, |own| own.forgotten = None);
         }
         if self.record.history().is_some() {
+            self.begin_asking();
             self.emit(Output::Boot);
         }
     }

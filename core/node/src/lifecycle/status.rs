@@ -16,9 +16,6 @@ use crate::node::View;
 const REPEAT_AFTER: Span = Span::from_ms(60_000);
 const NEWS_AFTER: Span = Span::from_ms(1_000);
 
-const ALL_DISKS_LOST: &str = "If all have, use `otterkeeper restore`, or start afresh: stop every \
-    server, empty the data directories, and remove `cluster-id` and `join`";
-
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Phase {
     Listening,
@@ -143,10 +140,10 @@ impl Lifecycle {
             State::Filling(origin) => filling(*origin),
             State::Recovering(_) => filling(Origin::Recovery),
             State::Yielded { own, to } => Phase::Yielded.until(format!(
-                "this server's cluster was founded on empty disks, and has yielded to the older \
-                 cluster {to}. Nothing was deleted. Stop the server, save any writes that you need \
-                 with `otterkeeper recover --export`, move its data directory aside, and start it \
-                 with cluster-id = \"{to}\". To keep this cluster instead, stop the older one, and \
+                "this server's cluster has yielded to cluster {to}, which is older or supersedes it. \
+                 Nothing was deleted. Stop the server, save any writes that you need with \
+                 `otterkeeper recover --export`, move its data directory aside, and start it with \
+                 cluster-id = \"{to}\". To keep this cluster instead, stop the other one, and \
                  restart each member with cluster-id = \"{}\"", own.cluster.id), Remedy::MoveAside),
             State::Member(_) => self.of_member(node),
         }
@@ -203,6 +200,12 @@ impl Lifecycle {
 
     fn waiting(&self) -> Status {
         let (phase, settings, own) = (Phase::Waiting, &self.settings, self.settings.id);
+        let place = settings.memory.as_ref().map(|memory| &memory.place);
+        let all_disks_lost = format!(
+            "If all have, use `otterkeeper restore`, or start afresh: stop every server, empty the \
+             data directories, and remove `cluster-id` and `join`{}",
+            place.map_or_else(String::new, |place| format!(", and the file {place}"))
+        );
         let Some((peer, _)) = &self.met else {
             return match self.stray_data() {
                 Some(advice) if self.record.state == State::Empty => phase.until(advice, None),
@@ -210,7 +213,7 @@ impl Lifecycle {
                     format!(
                         "waiting to be added to a cluster by `otterkeeper cluster add`, or by \
                      `otterkeeper cluster replace {own}` after a lost disk. If a majority of the \
-                     members have lost their disks, see `otterkeeper recover`. {ALL_DISKS_LOST}"
+                     members have lost their disks, see `otterkeeper recover`. {all_disks_lost}"
                     ),
                     Remedy::Add,
                 ),
@@ -227,7 +230,7 @@ impl Lifecycle {
             return phase.until(format!(
                 "this server is empty and its cluster exists, so it waits for `otterkeeper cluster \
                  replace {own}`. If a majority of the members have lost their disks, see \
-                 `otterkeeper recover`. {ALL_DISKS_LOST}"), Remedy::Replace(own));
+                 `otterkeeper recover`. {all_disks_lost}"), Remedy::Replace(own));
         }
         let command = add_command(own, &settings.address, settings.is_learner);
         let mut known = [&peer.admin, &peer.address]

@@ -159,7 +159,9 @@ fn only_early_and_authenticated_evidence_from_a_known_address_is_remembered() {
             ..member_of(OURS)
         };
         let lifetime = after_change(&[greeting], 1, |lifetime| {
-            lifetime.settings.authenticates_peers = is_authenticated;
+            if is_authenticated {
+                lifetime.settings.peer_trust = PeerTrust::Authenticated;
+            }
             lifetime.served = served;
         });
         let found = [

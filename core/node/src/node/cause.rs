@@ -26,6 +26,8 @@ pub enum RefusalCause {
     Mirror,
     /// The tree has reached its share of the memory budget.
     MemoryFull,
+    /// The ACL that a new znode would inherit locks its creator out, or is too long.
+    InheritedAcl,
 }
 
 impl RefusalCause {
@@ -40,6 +42,7 @@ impl RefusalCause {
             | Self::ReplyTooLong => Error::QuotaExceeded,
             Self::RateLimit | Self::Busy => Error::ThrottledOp,
             Self::Mirror => Error::NotReadOnly,
+            Self::InheritedAcl => Error::InvalidAcl,
         }
     }
 

@@ -7,6 +7,7 @@ mod commands;
 mod confirmations;
 mod conn;
 mod deferred;
+mod heirs;
 mod held;
 mod keepalive;
 mod outages;
@@ -67,6 +68,8 @@ pub(super) struct Clients {
     stale_watches: StaleWatches,
     commands: Commands,
     held: HeldWrites,
+    /// Whether held writes were released after the last flush.
+    has_released: bool,
     confirmations: Confirmations,
     keepalive: Keepalive,
     outages: Outages,
@@ -112,6 +115,7 @@ impl Clients {
             stale_watches: StaleWatches::default(),
             commands: Commands::new(incarnation),
             held: HeldWrites::default(),
+            has_released: false,
             confirmations: Confirmations::default(),
             keepalive: Keepalive::new(incarnation, now),
             outages: Outages::default(),
@@ -222,7 +226,7 @@ impl Clients {
         let Some(client) = self.conns.get(&conn) else {
             return;
         };
-        let enough = client.ids.suffice(&replica.config);
+        let enough = replica.accepts(&client.ids);
         let ids = client.ids.clone();
         let request = match request {
             NodeRequest::Standard(Request::Auth { scheme, proof }) => {
@@ -242,7 +246,7 @@ impl Clients {
                 return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
             }
         };
-        let mut write = |request| self.write(conn, attachment, tag, &request, replica);
+        let mut write = |request| self.write(conn, attachment, tag, request, replica);
         let pending = match request {
             Request::Write(op) => return write(WriteRequest::Op(op)),
             Request::Multi(ops) => return write(WriteRequest::Multi(ops)),
@@ -345,12 +349,13 @@ impl Clients {
     /// Sends or proposes the commands that have not been sent yet.
     pub(super) fn flush(&mut self, replica: &mut Replica) {
         while let Some(question) = self.held.overdue(replica.now) {
-            self.server_identified(question, None);
+            self.server_identified(question, None, replica);
         }
         let leader = replica.raft.leader();
         if leader.is_some() {
             self.keepalive.is_led(replica.now);
         }
+        self.has_released = false;
         self.commands.flush(leader, replica);
     }
 
@@ -366,6 +371,9 @@ impl Clients {
 
     /// When the clients need the next step.
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
+        if self.has_released {
+            return replica.now;
+        }
         let keepalive = self.keepalive.deadline(replica);
         let commands = self.commands.deadline();
         let due = commands.min(self.held.deadline()).min(keepalive);

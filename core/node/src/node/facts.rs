@@ -4,6 +4,7 @@
 // See docs/design-rules.md#facts.
 
 mod clocks;
+mod directory;
 mod disk;
 mod fitness;
 mod memory;
@@ -21,11 +22,12 @@ pub use self::memory::TreeLimit;
 pub(super) use self::memory::client_bytes;
 use self::priority::Priorities;
 use super::Node;
-use super::io::{Damage, DiskSpace, PeerReport};
+use super::io::{Damage, DiskSpace, NodeOutput, PeerReport};
 use super::replica::Replica;
 use super::replica::reply_limit::ReplyLimit;
 use crate::base::id::{Index, NodeId};
 use crate::base::time::Time;
+use crate::config::Flaw;
 use crate::raft::Effect;
 
 /// What a node has concluded from the facts, for its driver to show and to tell peers.
@@ -51,6 +53,8 @@ pub struct Verdicts {
 pub(super) struct Facts {
     memory_share: Option<u64>,
     damage: Damage,
+    /// The work for the disk that waits until the data directory is back.
+    withheld: Vec<NodeOutput>,
     peers: Vec<PeerReport>,
     shortage: Shortage,
     clocks: Clocks,
@@ -91,9 +95,26 @@ impl Node {
 
     pub(super) fn take_damage(&mut self, damage: Damage) {
         self.facts.damage = damage;
+        self.replica.has_lost_directory =
+            damage.directory && !self.replica.config.has(Flaw::WritesWithoutDirectory);
         if damage.data && !damage.directory {
             self.snapshots.repair(self.replica.raft.last().index);
         }
+    }
+
+    /// Disconnects the clients in the very step in which a snapshot has failed its digest.
+    pub(super) fn follow_digest(&mut self) {
+        let is_corrupt = self.snapshots.health.mismatch.is_some()
+            && !self.replica.config.has(Flaw::CorruptMemoryServes);
+        if is_corrupt != self.replica.is_corrupt {
+            self.replica.is_corrupt = is_corrupt;
+            self.clients.close_during_outage(&mut self.replica);
+        }
+    }
+
+    /// Memory is given up only for files without known damage.
+    pub(super) fn should_reload(&self) -> bool {
+        self.replica.is_corrupt && self.facts.damage == Damage::default()
     }
 
     pub(super) fn take_peer_reports(&mut self, peers: Vec<PeerReport>, effects: &mut Vec<Effect>) {

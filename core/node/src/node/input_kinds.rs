@@ -42,7 +42,7 @@ kinds! {
         Admin, CallerGone, EndSession, FoundingLevel, RaiseLevel, Identified,
         ZooKeeperClient, ClientIdentified, ReadyReply, ProbeLeader, DeferRepliesFrom, LongRequest,
         Provisional, Yield, PeerPromise, EarlierPromise, OldCopy, DiskSpace, MemoryShare, Damage,
-        PeerReports, RateLimit, LeaderPriority, Candidacy;
+        PeerReports, RateLimit, LeaderPriority, Candidacy, AskingPeers;
     exempt:
         Plant => "only tests send it",
         WrongClocks => "only old traces have it; servers report `PeerReports`",

@@ -44,8 +44,11 @@ impl Node {
                 reply,
                 close,
             } => self.clients.ready_reply(conn, tag, reply, close, replica),
-            NodeInput::Identified { question, replica } => {
-                self.clients.server_identified(question, replica);
+            NodeInput::Identified {
+                question,
+                replica: found,
+            } => {
+                self.clients.server_identified(question, found, replica);
             }
             NodeInput::Room { is_left } => self.clients.set_room(is_left),
             NodeInput::ClientGone { conn } => self.clients.gone(conn),
@@ -77,7 +80,12 @@ impl Node {
             NodeInput::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             NodeInput::ZooKeeperClient(conn) => self.clients.mark_zookeeper_client(conn, replica),
-            NodeInput::Provisional(is) => expiry::set_provisional(is, replica),
+            NodeInput::Provisional(is_on) => {
+                expiry::set_barred(Outage::Provisional, is_on, replica)
+            }
+            NodeInput::AskingPeers(is_on) => {
+                expiry::set_barred(Outage::AskingPeers, is_on, replica)
+            }
             NodeInput::MemoryBudget {
                 tree_bytes,
                 log_bytes,

@@ -203,7 +203,10 @@ pub enum NodeInput {
     /// Whether this cluster was made from existing data, and may still turn out to be one of
     /// several. It then serves no clients, but its members can change.
     Provisional(bool),
-    /// This cluster gives way to an older one. The node serves no clients, and lets nothing expire.
+    /// Whether this member is still asking the others if its cluster has been superseded. Meanwhile
+    /// it serves no clients.
+    AskingPeers(bool),
+    /// This cluster gives way to another one. The node serves no clients, and lets nothing expire.
     Yield,
     /// A peer's [`NodeConfig::promise`](crate::config::NodeConfig::promise), before any message on
     /// a new connection. Without it, lease reads need the same election timeout on all members.

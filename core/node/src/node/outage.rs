@@ -22,12 +22,20 @@ pub enum Outage {
     Unconfirmed,
     /// The cluster was made from existing data, and too few of its intended members have joined it.
     Provisional,
-    /// The cluster was founded by mistake, and has given way to an older one.
+    /// The cluster was founded by mistake or has been superseded, and has given way to another.
     Yielded,
     /// The member runs on an old copy of its data directory.
     OldCopy,
     /// The cluster's feature level has no session leases, and its leader has not raised it.
     OldLevel,
+    /// The member has just started, and asks the others whether its cluster has been superseded.
+    AskingPeers,
+    /// The member's data in memory does not match its digest.
+    CorruptMemory,
+    /// The member's data directory is gone.
+    LostDirectory,
+    /// The cluster was restored or recovered, and clients of the lost one may still hold locks.
+    OldLocks,
 }
 
 impl Outage {
@@ -39,8 +47,12 @@ impl Outage {
             | Self::Provisional
             | Self::OldCopy
             | Self::OldLevel
+            | Self::AskingPeers
+            | Self::OldLocks
             | Self::Yielded => CloseReason::Leaderless,
-            Self::DiskStalled | Self::Behind => CloseReason::Behind,
+            Self::DiskStalled | Self::Behind | Self::CorruptMemory | Self::LostDirectory => {
+                CloseReason::Behind
+            }
             Self::Snapshot => CloseReason::SnapshotInstalled,
         }
     }
@@ -52,7 +64,14 @@ impl fmt::Display for Outage {
             Self::NotMember => "this server is not a member of the cluster",
             Self::DiskStalled => "the disk is not completing writes",
             Self::Snapshot => "this member is receiving a snapshot",
-            Self::Yielded => "this cluster has yielded to an older one",
+            Self::Yielded => "this cluster has yielded to another one",
+            Self::AskingPeers => "this member has just started, and has yet to hear from the others",
+            Self::CorruptMemory => "this member's data in memory is corrupt",
+            Self::LostDirectory => "this member's data directory is gone",
+            Self::OldLocks => {
+                "this restored or recovered cluster waits for 4/3 of session-max-ms, until clients \
+                 of the lost one have given up their locks"
+            }
             Self::OldCopy => "its data directory is an old copy",
             Self::OldLevel => {
                 "the cluster's feature level is too old for exclusive locks: run `otterkeeper cluster raise-level`"

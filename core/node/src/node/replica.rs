@@ -14,6 +14,8 @@ use self::known_identities::KnownIdentities;
 use self::lag::Lag;
 use self::recent_changes::RecentChanges;
 use self::reply_limit::ReplyLimit;
+use super::access::Identities;
+use super::boot::lock_wait::LockWait;
 use super::cause::{Failure, reply_at};
 use super::io::{NodeOutput, Note};
 use super::outage::Outage;
@@ -53,8 +55,13 @@ pub(super) struct Replica {
     pub(super) known_identities: KnownIdentities,
     pub(super) lag: Lag,
     pub(super) reply_limit: ReplyLimit,
-    /// The outage that the driver has imposed: provisional, yielded, or an old copy.
+    /// The outage that the driver has imposed, such as that of a provisional cluster.
     pub(super) barred: Option<Outage>,
+    pub(super) lock_wait: LockWait,
+    /// `Machine::mirrors_login`, which is too slow to ask for each read.
+    pub(super) mirrors_login: bool,
+    pub(super) is_corrupt: bool,
+    pub(super) has_lost_directory: bool,
     pub(super) halted: bool,
     /// The outputs of the step under way.
     pub(super) out: Vec<NodeOutput>,
@@ -80,6 +87,12 @@ impl Replica {
             configuration: configuration.clone(),
         };
         (meta, self.machine.clone())
+    }
+
+    /// Whether a client has proved what this member, or the ZooKeeper that it mirrors, demands. A
+    /// mirror without a login of its own cannot tell, and serves nobody.
+    pub(super) fn accepts(&self, ids: &Identities) -> bool {
+        ids.suffice(&self.config) && !(self.mirrors_login && self.config.enforce_auth.is_empty())
     }
 
     /// Whether this node leads and may propose.

@@ -270,6 +270,12 @@ impl<'a> View<'a> {
         self.node.unfitness(self.id()).collect()
     }
 
+    /// Whether the driver should start this node again from its files, because its memory is corrupt.
+    #[must_use]
+    pub fn should_reload(&self) -> bool {
+        self.node.should_reload()
+    }
+
     /// This member's leader and what to tell it, unless this member leads or has no leader priority.
     #[must_use]
     pub fn candidacy(&self, is_stopping: bool) -> Option<(NodeId, Candidacy)> {
@@ -293,10 +299,13 @@ impl<'a> View<'a> {
     #[must_use]
     pub fn has_every_write(&self) -> bool {
         let configuration = self.configuration();
-        self.outage().is_none()
-            && configuration.voters().eq([self.id()])
-            && !configuration.is_joint()
-            && self.applied() == self.last().index
+        let end = match self.outage() {
+            None => self.last().index,
+            // Later entries were not acknowledged.
+            Some(Outage::LostDirectory) => self.durable(),
+            Some(_) => return false,
+        };
+        configuration.voters().eq([self.id()]) && !configuration.is_joint() && self.applied() >= end
     }
 
     /// Whether this member leads, and keeps a follower in reserve.
@@ -477,10 +486,10 @@ impl<'a> View<'a> {
         for (scheme, proof) in proofs {
             ids.prove(scheme, proof.as_bytes(), config)?;
         }
-        match ids.suffice(config) {
-            true => Ok(ids.all().to_vec()),
-            false => Err(Error::SessionClosedRequireSaslAuth),
+        if !self.node.replica.accepts(&ids) {
+            return Err(Error::SessionClosedRequireSaslAuth);
         }
+        Ok(ids.all().to_vec())
     }
 
     /// The watches of this member's clients.

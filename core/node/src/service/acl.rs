@@ -1,5 +1,7 @@
 //! Access control lists: which lists are valid, what they permit, and how they are shown.
 
+pub(crate) mod inheritance;
+
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;

@@ -14,7 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::members::{self, Configuration};
-use crate::request::{Acl, Error, EventKind, Identity, Once, Op, Password, Reconfig, Response};
+use crate::request::{
+    Acl, Change as OnceChange, Error, EventKind, Identity, Once, Op, Password, Reconfig, Response,
+};
 use crate::service::stored::StoredStat;
 
 /// A client connection, as the whole cluster names it.
@@ -255,6 +257,22 @@ impl WriteRequest {
             Self::Multi(ops) => ops,
             Self::Once(once) => once.change.ops(),
             Self::Close | Self::Reconfig(_) => &[],
+        }
+    }
+
+    pub(crate) fn operations_mut(&mut self) -> &mut [Op] {
+        match self {
+            Self::Op(op)
+            | Self::Once(Once {
+                change: OnceChange::One(op),
+                ..
+            }) => slice::from_mut(op),
+            Self::Multi(ops)
+            | Self::Once(Once {
+                change: OnceChange::All(ops),
+                ..
+            }) => ops,
+            Self::Close | Self::Reconfig(_) => &mut [],
         }
     }
 

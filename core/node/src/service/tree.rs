@@ -325,9 +325,9 @@ impl Tree {
     }
 
     /// Changes a znode behind the digest's back, as bad memory would.
-    #[cfg(test)]
     pub(crate) fn corrupt(&mut self, path: &str) {
-        let (digest, facts) = (self.digest, self.get(path).unwrap().open().0);
+        let digest = self.digest;
+        let facts = self.get(path).expect("the znode exists").open().0;
         self.put(Record::new(path, &facts, Some(b"corrupt")));
         self.digest = digest;
     }

@@ -20,7 +20,6 @@
 
 use alloc::format;
 use alloc::string::{String, ToString};
-use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt;
 
@@ -465,7 +464,7 @@ fn op(fields: &mut Fields) -> Result<Op, String> {
         Some(OpName::Create) => Op::Create {
             path: path(fields)?,
             data: fields.data.take().map(|data| data.0),
-            acl: fields.acl.take().unwrap_or_else(|| vec![Acl::open()]),
+            acl: fields.acl.take().unwrap_or_else(Acl::inherited),
             mode: mode(fields)?,
             stat: fields.stat.take().unwrap_or(false),
         },
@@ -598,7 +597,7 @@ fn op_fields(op: &Op) -> Fields {
             let (mode, ttl_ms) = Mode::of(*mode);
             Fields {
                 data: data.clone().map(Data),
-                acl: (*acl != [Acl::open()]).then(|| acl.clone()),
+                acl: (*acl != Acl::inherited()).then(|| acl.clone()),
                 mode: (mode != Mode::Persistent).then_some(mode),
                 ttl_ms,
                 stat: stat.then_some(true),

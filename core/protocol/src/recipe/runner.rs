@@ -9,12 +9,11 @@ use alloc::vec::Vec;
 use litemap::LiteMap;
 
 pub use self::protection::Protection;
-use self::protection::{is_masked, open_znodes, with_own_rights};
 use super::requests::{Answer, answer, delete, read};
 use super::steps::{Out, Recipe, RecipeStatus};
-use crate::base::id::{Index, SessionId};
+use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
-use crate::request::{Acl, Error, EventKind, Op, Read, ReadKind, Reply, Request, Response};
+use crate::request::{Error, EventKind, Op, ReadKind, Request, Response};
 
 /// A recipe in a client library.
 #[derive(Debug)]
@@ -35,8 +34,6 @@ pub struct RunnerOutput<T> {
     pub requests: Vec<(u64, Request)>,
     /// The recipe's events.
     pub events: Vec<T>,
-    /// The parent whose ACL could not be copied, if that is why the recipe got `NoAuth`.
-    pub hidden_acl: Option<String>,
 }
 
 impl<T> Default for RunnerOutput<T> {
@@ -44,7 +41,6 @@ impl<T> Default for RunnerOutput<T> {
         Self {
             requests: Vec::new(),
             events: Vec::new(),
-            hidden_acl: None,
         }
     }
 }
@@ -52,10 +48,6 @@ impl<T> Default for RunnerOutput<T> {
 #[derive(Debug)]
 enum Purpose {
     Recipe,
-    /// Reads the ACL of a parent, for a request that waits.
-    ParentAcl(Request, String),
-    /// Finds out whether this ACL includes the client.
-    Identities(Request, Vec<Acl>),
     Watch(String),
     Cleanup,
 }
@@ -116,7 +108,6 @@ impl<R: Recipe> Runner<R> {
                     Some(Purpose::Recipe) => self.answered(event, outcome, out),
                     Some(Purpose::Watch(path)) => self.watch_answered(&path, outcome, out),
                     Some(Purpose::Cleanup) | None => {}
-                    Some(waiting) => self.inherit(waiting, outcome, out),
                 };
             }
             Event::Watch(event) if self.watched.as_ref() == Some(&event.path) => {
@@ -145,63 +136,8 @@ impl<R: Recipe> Runner<R> {
         ) {
             self.own = None;
         }
-        // The znodes that a recipe creates in one request are siblings.
-        let parent = open_znodes(&mut request)
-            .next()
-            .map(|(it, _)| String::from(it));
-        match (&self.protection, parent) {
-            (Protection::Fixed(acl), Some(_)) => self.create(request, &acl.clone(), out),
-            (Protection::Inherit, Some(parent)) => {
-                // A stale read could miss that the parent has just been protected.
-                let read = Request::Latest(Read::new(ReadKind::Acl, &parent));
-                self.ask(read, Purpose::ParentAcl(request, parent), out);
-            }
-            _ => self.ask(request, Purpose::Recipe, out),
-        }
-    }
-
-    fn create(&mut self, mut request: Request, acl: &[Acl], out: &mut RunnerOutput<R::Event>) {
-        open_znodes(&mut request).for_each(|(_, list)| *list = acl.to_vec());
+        self.protection.apply(&mut request);
         self.ask(request, Purpose::Recipe, out);
-    }
-
-    fn inherit(&mut self, waiting: Purpose, outcome: &Outcome, out: &mut RunnerOutput<R::Event>) {
-        let failed = |error| {
-            Outcome::Answered(Reply {
-                zxid: Index(0),
-                result: Err(error),
-            })
-        };
-        let outcome = match (waiting, answer(outcome)) {
-            (Purpose::ParentAcl(request, _), Answer::Yes(Response::Acl { acl, .. }))
-                if acl.contains(&Acl::open()) =>
-            {
-                return self.ask(request, Purpose::Recipe, out);
-            }
-            (Purpose::ParentAcl(request, _), Answer::Yes(Response::Acl { acl, .. }))
-                if !is_masked(acl) =>
-            {
-                return self.ask(
-                    Request::WhoAmI,
-                    Purpose::Identities(request, acl.clone()),
-                    out,
-                );
-            }
-            (Purpose::ParentAcl(_, parent), Answer::Yes(_) | Answer::No(Error::NoAuth)) => {
-                out.hidden_acl = Some(parent);
-                failed(Error::NoAuth)
-            }
-            (Purpose::Identities(request, acl), Answer::Yes(Response::Identities(ids))) => {
-                return self.create(request, &with_own_rights(acl, ids), out);
-            }
-            (_, Answer::No(error)) => failed(error),
-            // The session has ended before the recipe's own request was sent.
-            _ => Outcome::Unsent,
-        };
-        self.send(
-            |recipe, out| recipe.handle(&Event::Done { id: 0, outcome }, out),
-            out,
-        );
     }
 
     fn answered(&mut self, event: &Event, outcome: &Outcome, out: &mut RunnerOutput<R::Event>) {

@@ -107,6 +107,15 @@ impl Op {
         }
     }
 
+    /// Makes a create ask for [its parent's ACL](Acl::inherited).
+    #[must_use]
+    pub fn inheriting(mut self) -> Self {
+        if let Self::Create { acl, .. } = &mut self {
+            *acl = Acl::inherited();
+        }
+        self
+    }
+
     /// Replaces a znode's data. Version -1 matches any.
     pub fn set_data(path: impl Into<String>, data: Option<Bytes>, version: i32) -> Self {
         Self::SetData {

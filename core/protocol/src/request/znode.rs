@@ -1,6 +1,7 @@
 //! The properties of a znode: its type, its access control list (ACL) and its Stat.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
@@ -99,6 +100,37 @@ impl Acl {
             perms: Self::ALL,
             scheme: "world".into(),
             id: "anyone".into(),
+        }
+    }
+
+    /// Returns the list that asks the server for the parent's ACL, plus all permissions for the
+    /// creator. A server of 0.1.6 takes it for the open ACL.
+    #[must_use]
+    pub fn inherited() -> Vec<Self> {
+        alloc::vec![Self::open(), Self::open()]
+    }
+
+    /// Like [`Acl::inherited`], but a server of 0.1.6 refuses it as invalid.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn inherited_or_refused() -> Vec<Self> {
+        alloc::vec![Self {
+            perms: Self::ALL,
+            scheme: "parent".into(),
+            id: String::new(),
+        }]
+    }
+
+    /// Returns whether a list asks for the parent's ACL.
+    #[must_use]
+    pub fn is_inherited(list: &[Self]) -> bool {
+        match list {
+            [only] => only.scheme == "parent",
+            [first, second] => {
+                first == second
+                    && (first.perms, &*first.scheme, &*first.id) == (Self::ALL, "world", "anyone")
+            }
+            _ => false,
         }
     }
 }

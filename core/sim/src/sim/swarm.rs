@@ -290,6 +290,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
 /// Whether a flaw shows only in a whole life.
 fn needs_lifecycle(flaw: Flaw) -> bool {
     (Flaw::MirrorSkipsCopy..=Flaw::OldCopyAdmitted).contains(&flaw)
+        || (Flaw::StrangerAdmitted..=Flaw::CorruptMemoryServes).contains(&flaw)
         || flaw == Flaw::SoleVoterNotMarked
 }
 

@@ -1,9 +1,29 @@
 {{- /* Checks that ask the running cluster. A rollback is how a failed rollout is undone, so only its size is checked. */}}
 {{- $name := include "otterkeeper.fullname" . }}
 {{- $checks := dict "size" "pre-upgrade,pre-rollback" }}
-{{- $pods := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 1 }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $pods := dig "spec" "replicas" 1 $set }}
 {{- if and $pods (not .Values.forceRollout) }}
 {{- $_ := set $checks "rollout" "pre-upgrade" }}
+{{- end }}
+
+{{- /* During a swap, ZooKeeper still runs when the upgrade ends. */}}
+{{- $isSwap := and (.Values.bitnami | default dict).settingsSecret (not $set) }}
+{{- $isRecorded := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-founded") }}
+{{- if not (or $isRecorded $isSwap .Values.forceRollout) }}
+{{- $_ := set $checks "founded" "post-install,post-upgrade" }}
+# Once the cluster exists, pods with empty volumes found no other. Like the volumes, a hook outlives the release.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-founded
+  labels:
+    {{- include "otterkeeper.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-weight: "1"
+data:
+  OTTERKEEPER_JOIN: "true"
 {{- end }}
 
 {{- /* Hooks must not wait for objects that the same upgrade creates. */}}
@@ -16,6 +36,8 @@
 {{- $hook := dict "Values" $values "Release" .Release "Chart" .Chart "IsHook" true }}
 
 {{- range $check, $events := $checks }}
+{{- /* This one runs after them, and needs what the members need. */}}
+{{- $hook := ternary $ $hook (eq $check "founded") }}
 ---
 apiVersion: batch/v1
 kind: Job

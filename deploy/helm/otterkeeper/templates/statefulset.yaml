@@ -61,6 +61,7 @@ spec:
             {{- list $script | toYaml | nindent 12 }}
           envFrom:
             - configMapRef: { name: {{ $name }}-members }
+            - configMapRef: { name: {{ $name }}-founded, optional: true }
           env:
             {{- include "otterkeeper.env" . | nindent 12 }}
             - name: POD

@@ -169,9 +169,7 @@ async fn metrics(
             .and_then(|cluster| cluster.failure_tolerance),
         _ => None,
     };
-    let security = Arc::clone(&site.security);
-    let text =
-        site.call(move |site, monitor| metrics::metrics_of(site, monitor, &security, tolerance));
+    let text = site.call(move |site, monitor| metrics::metrics_of(site, monitor, tolerance));
     match text.await {
         Ok(text) => ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response(),
         Err(refusal) => refusal.into_response(),

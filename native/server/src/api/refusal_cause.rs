@@ -55,6 +55,11 @@ pub(crate) fn of_request(node: &NodeHandle, cause: RefusalCause) -> Option<Strin
                 "the server has too many writes waiting to be committed: try again later".into()
             }
             RefusalCause::Mirror => MIRROR.into(),
+            RefusalCause::InheritedAcl => {
+                "the new znode would inherit its parent's ACL, which would not let this client read \
+                 it, or is too long: log in, or name an ACL"
+                    .into()
+            }
         })
     })
 }
@@ -70,8 +75,14 @@ pub(crate) fn of_close(cause: CloseCause) -> Option<&'static str> {
             Some("this server's disk is not completing writes")
         }
         CloseCause::Outage(Outage::Yielded) => {
-            Some("this server's cluster has yielded to an older one")
+            Some("this server's cluster has yielded to another one")
         }
+        CloseCause::Outage(Outage::CorruptMemory) => Some("this server's memory is corrupt"),
+        CloseCause::Outage(Outage::LostDirectory) => Some("this server's data directory is gone"),
+        CloseCause::Outage(Outage::OldLocks) => Some(
+            "this restored or recovered cluster serves once the old one's locks have expired, after \
+             4/3 of session-max-ms",
+        ),
         CloseCause::Outage(Outage::OldCopy) => Some("this server runs on an old copy of its data"),
         CloseCause::Outage(Outage::OldLevel) => Some(
             "this server serves clients once the feature level is raised: run `otterkeeper cluster raise-level`",

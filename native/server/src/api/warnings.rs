@@ -1,8 +1,9 @@
 //! What a server wants its operator to know. The status lists it, and `doctor` prints it.
 
 use otterkeeper_api::status::Warning;
+use otterkeeper_node::lifecycle::PeerTrust;
 
-use super::memory;
+use super::{limit_warnings, memory};
 use crate::maintenance::backup;
 use crate::membership;
 use crate::peer::Peers;
@@ -30,6 +31,17 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
         };
         warnings.extend(damage.warning().map(of_kind(kind)));
     }
+    warnings.extend(of_member_port(peers));
+    warnings.extend(
+        peers
+            .failed_lookups()
+            .into_iter()
+            .map(of_kind(Warning::FAILED_LOOKUP)),
+    );
+    if let Some(node) = peers.lifecycle().node() {
+        warnings.extend(limit_warnings::current(&node));
+        warnings.extend(node.clock_step().map(of_clock));
+    }
     let budget = peers.budget();
     peers.lifecycle().look(|lifecycle, node| {
         warnings.extend(node.and_then(|node| memory::warning(budget, node)));
@@ -54,12 +66,35 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     warnings
 }
 
+fn of_clock(ahead_us: i64) -> Warning {
+    let seconds = ahead_us.unsigned_abs() / 1_000_000;
+    let direction = if ahead_us > 0 { "forward" } else { "back" };
+    let message = format!(
+        "the system clock was set {direction}, so new timestamps are {seconds} s off until this \
+         server has adjusted: if the new time is right, restart the members one at a time"
+    );
+    Warning::new("stepped_clock", message)
+}
+
+/// The warning of a member whose peers any machine can impersonate.
+pub(crate) fn of_member_port(peers: &Peers) -> Option<Warning> {
+    let (has_peers, trust) = peers
+        .lifecycle()
+        .look(|lifecycle, node| (lifecycle.has_peers(node), lifecycle.settings().peer_trust));
+    let kind = if trust == PeerTrust::Exposed {
+        Warning::UNPROTECTED_MEMBERSHIP
+    } else {
+        "open_member_port"
+    };
+    let message = "anyone who can reach this server can impersonate a member: restart each member \
+        with the same --member-secret and --allow-plain members, and then each without the latter";
+    let is_open = has_peers && peers.endpoint().security().has_open_member_port;
+    is_open.then(|| Warning::new(kind, message))
+}
+
 /// The warnings that follow from the settings alone. They are also logged at start.
 pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
-    let unprotected = security.unprotected.iter();
-    let mut warnings: Vec<Warning> = unprotected
-        .map(|what| Warning::new(&format!("unprotected_{}", what.name()), what.message()))
-        .collect();
+    let mut warnings = Vec::new();
     let readable = security.readable_secrets.as_ref();
     warnings.extend(readable.map(|message| Warning::new("readable_secret", message)));
     if security.allows_plain_clients {

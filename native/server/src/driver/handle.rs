@@ -328,8 +328,8 @@ impl NodeHandle {
     /// # Errors
     /// If there are too many connections.
     pub fn open(&self, address: String, sink: Box<dyn ClientSink>) -> Result<ConnId, TooMany> {
-        let uncounted = Rc::strong_count(&self.shared.uncounted) - 1;
-        if self.connections().saturating_sub(uncounted) >= self.connection_limit() {
+        let (count, limit) = self.connections_and_limit();
+        if count >= limit {
             return Err(TooMany);
         }
         let place = self.shared.addresses.take_place(&address);
@@ -353,6 +353,20 @@ impl NodeHandle {
             connections_per_address: per_address,
             ..self.limits()
         });
+    }
+
+    /// The connections that count against the limit, and that limit.
+    pub(crate) fn connections_and_limit(&self) -> (usize, usize) {
+        let uncounted = Rc::strong_count(&self.shared.uncounted) - 1;
+        (
+            self.connections().saturating_sub(uncounted),
+            self.connection_limit(),
+        )
+    }
+
+    /// By how many microseconds the system's date is ahead of this member's clock, if it is far off.
+    pub(crate) fn clock_step(&self) -> Option<i64> {
+        self.shared.clock.get().step()
     }
 
     fn add_client(

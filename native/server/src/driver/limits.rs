@@ -8,6 +8,14 @@ use std::rc::Rc;
 
 use otterkeeper_node::flow::UNSENT_BYTES;
 
+/// A limit on connections or requests that is never reached. Settings show it as 0.
+pub(crate) const NO_LIMIT: u32 = u32::MAX;
+
+/// A limit as the settings show it.
+pub(crate) const fn shown_limit(limit: u32) -> u32 {
+    if limit == NO_LIMIT { 0 } else { limit }
+}
+
 /// What one client may take. [`NodeConfig`](otterkeeper_node::config::NodeConfig) has what the node
 /// itself limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -2,7 +2,7 @@
 //! thread encodes, writes, verifies and deletes.
 
 mod archive;
-pub(crate) mod file;
+pub mod file;
 
 use core::time::Duration;
 use std::io;

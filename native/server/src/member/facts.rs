@@ -114,10 +114,10 @@ impl Logged {
             tracing::info!("clients may write again");
         }
         if let Some(handover) = now.handover.filter(|_| now.handover != before.handover) {
-            let trouble = if handover.why == Unfit::FullDisk {
-                "disk is nearly full"
-            } else {
-                "data is corrupt"
+            let trouble = match handover.why {
+                Unfit::FullDisk => "disk is nearly full",
+                Unfit::LostDirectory => "data directory is gone",
+                _ => "data is corrupt",
             };
             let to = handover.to;
             tracing::warn!("this leader's {trouble}: transferring leadership to member {to}");
@@ -170,7 +170,7 @@ impl Logged {
         let before = core::mem::replace(&mut self.outage, view.outage());
         if let Some(outage) = self.outage
             && self.outage != before
-            && outage != Outage::NoLeader
+            && !matches!(outage, Outage::NoLeader | Outage::AskingPeers)
         {
             tracing::warn!("this member is not serving clients: {outage}");
         }

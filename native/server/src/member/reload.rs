@@ -1,6 +1,7 @@
 //! Reads the settings again on SIGHUP, and applies those that need no restart.
 
 use std::io;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use otterkeeper_node::node::NodeInput;
@@ -34,10 +35,22 @@ impl Source {
         };
         background::run("reload", load).await?
     }
+
+    /// Checks that a restart would apply no change which the operator may not want yet.
+    pub(super) async fn check_unchanged(&self) -> anyhow::Result<()> {
+        let (values, reloadable) = self.read().await?;
+        let is_reloadable =
+            |name: &str| reloadable.listed().iter().any(|(other, _)| *other == name);
+        let mut changed = self.at_start.differences(&values);
+        match changed.find(|name| !is_reloadable(name)) {
+            Some(name) => anyhow::bail!("the setting {name} has changed since its start"),
+            None => Ok(()),
+        }
+    }
 }
 
 /// Starts to listen for SIGHUP. The result always holds the current values.
-pub(super) fn listen(source: Source, setup: &Setup) -> io::Result<watch::Receiver<Reloadable>> {
+pub(super) fn listen(source: Rc<Source>, setup: &Setup) -> io::Result<watch::Receiver<Reloadable>> {
     let mut hangup = signal(SignalKind::hangup())?;
     let (current, receiver) = watch::channel(Reloadable::of(setup));
     spawn_local(async move {

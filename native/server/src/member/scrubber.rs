@@ -55,6 +55,19 @@ impl Scrubber {
         }
     }
 
+    /// Reads all files now, and reports to the node. Returns whether it could check them.
+    pub(super) async fn check_files(&self) -> bool {
+        let mut is_checked = self.has_directory().await;
+        if is_checked {
+            self.lifecycle.repair_files().await;
+            let has_snapshot = self.host.node.with_view(|view| view.snapshot().is_some());
+            is_checked = self.check_log(Duration::ZERO).await.is_some()
+                && (!has_snapshot || self.check_snapshot().await.is_some());
+        }
+        self.report().await;
+        is_checked
+    }
+
     /// Tells the node what is damaged. It answers damaged data with a new snapshot.
     async fn report(&self) {
         self.host.report_disk_space().await;

@@ -7,16 +7,18 @@ use std::time::SystemTime;
 
 use anyhow::{Context, bail, ensure};
 use otterkeeper_node::base::time::Span;
-use otterkeeper_node::lifecycle::{Intent, Logins, Report, Settings, ZooKeeperFiles};
+use otterkeeper_node::lifecycle::{
+    Demands, Intent, Logins, PeerTrust, Record, Report, Settings, ZooKeeperFiles,
+};
 use otterkeeper_node::node::Inheritance;
 
 use super::preflight::check;
-use super::{import_once, stray_data};
+use super::{cluster_memory, import_once, stray_data};
 use crate::lifecycle::Importer;
 use crate::migration::local_files::{Directories, Survey};
 use crate::os::unreadable;
 use crate::peer::own_address;
-use crate::settings::{Predecessor, Setup};
+use crate::settings::{ClientCertificates, Predecessor, Setup};
 use crate::storage::record;
 
 pub(super) fn unusable(server: &Setup) -> String {
@@ -42,10 +44,50 @@ pub(super) fn settings(server: &Setup) -> Settings {
             .auto_join
             .then_some(Span(server.replace_after.as_micros() as u64)),
         promise: server.node.promise(),
-        authenticates_peers: security.guards_members() && !security.allows_plain_members,
+        peer_trust: peer_trust(server),
+        demands: demands(server),
         logins: logins(server),
         forget_old_copy: server.forget_old_copy,
         ..Settings::offline(id)
+    }
+}
+
+fn peer_trust(server: &Setup) -> PeerTrust {
+    let security = &server.security;
+    // Only a standalone ZooKeeper has no quorum port.
+    let replaces_quorum_port = server.predecessor.data_dir.is_some() && server.members.len() > 1;
+    if security.allows_plain_members {
+        PeerTrust::Open
+    } else if security.guards_members() {
+        PeerTrust::Authenticated
+    } else if security.has_open_member_port && !replaces_quorum_port {
+        PeerTrust::Exposed
+    } else {
+        PeerTrust::Open
+    }
+}
+
+fn demands(server: &Setup) -> Demands {
+    let security = &server.security;
+    let tls = security.certificate.is_some() && !security.allows_plain_clients;
+    Demands {
+        login_schemes: server.node.enforce_auth.clone(),
+        tls,
+        client_certificate: tls && security.client_certificates == ClientCertificates::Need,
+        admin_credentials: security.has_admin_credentials(),
+        admin_port: security.admin_listen.is_some(),
+    }
+}
+
+/// Fails if the settings are unsafe for a new member. That is no fault of the data directory, and
+/// no restart helps.
+pub(super) fn check_new_member(server: &Setup) -> anyhow::Result<()> {
+    match record::read(&server.data, server.node.id) {
+        Ok(stored) if stored.as_ref().and_then(Record::history).is_none() => settings(server)
+            .check_new_member()
+            .map_err(anyhow::Error::msg),
+        // The start explains a directory that cannot be read.
+        _ => Ok(()),
     }
 }
 
@@ -75,6 +117,7 @@ impl Start {
         let stored = record::read(&server.data, settings.id).with_context(|| unusable(server))?;
         let history = stored.as_ref().and_then(|it| it.history());
         let has_cluster = history.is_some();
+        settings.memory = cluster_memory::read(server)?;
         settings.stray_data = import_once::refusal(server).filter(|_| !has_cluster);
         if settings.stray_data.is_some() {
             predecessor.data_dir = None;

@@ -111,6 +111,9 @@ impl Feed {
                 let version = state
                     .mirror_version()
                     .context("the cluster is no longer a mirror")?;
+                if state.mirrors_login() {
+                    tree.mark_login();
+                }
                 (self.version, self.own) = (version, applied.0);
                 tree.differences(&state)?
             }

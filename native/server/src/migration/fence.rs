@@ -92,6 +92,11 @@ impl Fence {
         }
     }
 
+    /// Whether ZooKeeper is known to demand a login, which the operator wants to keep.
+    pub(super) const fn demands_login(&self) -> bool {
+        self.seen.demand_login && !self.declared.accepts_login_loss
+    }
+
     fn test_all(&mut self, live: &ClientPorts, is_complete: bool) -> (Vec<PortTest>, Vec<String>) {
         let (targets, mut doubts) = self.targets(live);
         let test = |((id, address), kind): (&(u64, String), &Kind)| {

@@ -11,7 +11,9 @@ use std::time::Instant;
 use nix::libc;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::take_over::Switch;
-use otterkeeper_node::lifecycle::{Input, Intent, Observation, Survey, TakeOverRequest, Task};
+use otterkeeper_node::lifecycle::{
+    Input, Intent, Observation, Ports, Survey, TakeOverRequest, Task,
+};
 
 use super::feed::{Feed, task_of};
 use super::fence::Fence;
@@ -85,6 +87,12 @@ impl Follower {
         }) {
             say(&why)?;
             thread::sleep(PAUSE);
+        }
+        // The copy must not be served for a moment without the login.
+        let fence = &mut self.progress.fence;
+        fence.survey(&self.mirror.configuration, Ports::default(), false);
+        if fence.demands_login() {
+            self.mirror.tree.mark_login();
         }
         Ok(())
     }
@@ -264,6 +272,9 @@ impl Progress {
 
     /// The work after each ping. Returns whether to go on with this connection.
     fn step(&mut self, mirror: &mut Mirror, server: &str, feed: &mut Feed) -> io::Result<bool> {
+        if self.fence.demands_login() {
+            mirror.tree.mark_login();
+        }
         feed.bring_up(&mut mirror.tree)?;
         let task = feed.observe(Observation::Ping {
             zxid: mirror.tree.zxid(),

@@ -57,6 +57,12 @@ impl Clock {
         }
     }
 
+    /// By how many microseconds the date is ahead, while it is far from this clock.
+    pub(crate) fn step(&self) -> Option<i64> {
+        self.is_far
+            .then(|| date().cast_signed() - self.now().0.cast_signed())
+    }
+
     const fn starting(steady: u64, date: u64) -> Self {
         Self {
             steady,

@@ -240,12 +240,23 @@ impl Peers {
     /// Waits for a name server outside the handshake's time limit, which one retry would exceed.
     pub(super) async fn resolve(&self, to: NodeId, address: &str) -> Result<(), String> {
         let Err(error) = otterkeeper_client::resolve(address).await else {
+            self.0.failed_lookups.borrow_mut().remove(&to);
             return Ok(());
         };
+        let why =
+            format!("cannot look up member {to} at {address} ({error}): check the name servers");
+        self.0.failed_lookups.borrow_mut().insert(to, why);
         self.0.warnings.warn(&format!(
             "no connection to member {to} at {address}: {error}"
         ));
         Err(error.to_string())
+    }
+
+    /// The members that have no connection, and whose names could not be resolved.
+    pub(crate) fn failed_lookups(&self) -> Vec<String> {
+        let (members, mut failed) = (self.members(), self.0.failed_lookups.borrow().clone());
+        failed.retain(|id, _| members.member(*id).is_some() && !self.is_connected(*id));
+        failed.into_values().collect()
     }
 
     async fn shake_hands(
@@ -359,7 +370,9 @@ impl Peers {
         *peer.replica.borrow_mut() = Some(hello.replica);
         peer.advertised.replace(Advertised::of(hello));
         peer.budget.set(hello.budget);
-        peer.process.replace(hello.process.clone());
+        if peer.process.replace(hello.process.clone()) != hello.process {
+            peer.traffic.forget_wait();
+        }
         let is_control = matches!(hello.lane, LaneKind::Control);
         if is_control {
             self.lifecycle().tell(Input::Linked {

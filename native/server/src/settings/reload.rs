@@ -7,6 +7,7 @@ use std::hash::DefaultHasher;
 use tracing::Level;
 
 use super::{Preset, SETTINGS, Setting, Settings, Setup};
+use crate::driver::shown_limit;
 
 /// The values that SIGHUP applies. None of them concerns authentication or TLS.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,10 +34,10 @@ impl Reloadable {
     pub(crate) fn listed(&self) -> [(&'static str, String); 5] {
         [
             ("requests-per-second", self.requests_per_second.to_string()),
-            ("connections", self.connections.to_string()),
+            ("connections", shown_limit(self.connections).to_string()),
             (
                 "connections-per-address",
-                self.connections_per_address.to_string(),
+                shown_limit(self.connections_per_address).to_string(),
             ),
             ("leader-priority", self.leader_priority.to_string()),
             ("log-level", self.log_level.as_str().to_lowercase()),

@@ -76,6 +76,8 @@ pub struct Setup {
     pub(crate) replace_after: Duration,
     /// The only cluster that this server may belong to.
     pub(crate) cluster_id: Option<Uid>,
+    /// The file that remembers whether the data directory has held a cluster.
+    pub(crate) cluster_memory: Option<PathBuf>,
     /// How long an empty server listens for an existing cluster.
     pub(crate) discovery: Span,
     /// Whether ZooKeeper's port offers ClickHouse Keeper's extensions.
@@ -125,6 +127,7 @@ impl Setup {
             leader_priority: 0,
             replace_after: Duration::ZERO,
             cluster_id: None,
+            cluster_memory: None,
             allows_incomplete: false,
             predecessor: Predecessor::default(),
             import_once: None,

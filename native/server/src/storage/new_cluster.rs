@@ -61,14 +61,17 @@ pub fn write(path: &Path, id: NodeId, intent: Intent, data: Inheritance) -> anyh
 }
 
 /// Turns a stopped member's directory into that of a new cluster. Returns its ID and its state.
-pub fn recover(path: &Path, own: Member) -> anyhow::Result<(Uid, Machine)> {
+/// See [`Inheritance::waiting_for_locks`] for `waits`.
+pub fn recover(path: &Path, own: Member, waits: bool) -> anyhow::Result<(Uid, Machine)> {
     run(path, own.id, Intent::Recover, |identity, level| {
         let mut store = Store::open(path, identity, &WaitForSpace::default())?;
         let term = store.boot.vote.term.next();
         let data = store::load(path, store.boot, Inheritance::load)?;
-        let (meta, state) =
-            data.at_level(level)
-                .found(own, identity::random()?, Clock::start().now());
+        let (meta, state) = data.at_level(level).waiting_for_locks(waits).found(
+            own,
+            identity::random()?,
+            Clock::start().now(),
+        );
         save(&state, &meta, &mut store.snapshots)?;
         store.wal.append([first_records(meta, term)])?;
         store.wal.seal()?;

@@ -6,8 +6,12 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{anyhow, ensure};
-use otterkeeper_node::base::id::{Index, LogId, Term};
+use otterkeeper_node::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_node::base::time::Time;
 use otterkeeper_node::internal::{Losses, Salvage};
+use otterkeeper_node::members::Configuration;
+use otterkeeper_node::node::Inheritance;
+use otterkeeper_node::raft::message::SnapshotMeta;
 use otterkeeper_node::service::machine::Machine;
 
 use super::files::untouched::Untouched;
@@ -15,15 +19,31 @@ use super::files::{Files, read_around_errors};
 use super::identity::{self, Identity};
 use super::snapshots::{self, file};
 use super::wal::salvage::Remains;
+use crate::os::clock::Clock;
 
 /// The readable part of a directory.
 pub struct Salvaged {
-    pub machine: Machine,
-    /// The last entry that was applied.
+    pub state: Salvage,
+    /// The last entry that was applied, and a time that is not after its own.
     pub last: Index,
+    stamp: Time,
     /// What was found, and what may be missing as a result: one sentence each.
     pub notes: Vec<String>,
     pub missing: Vec<String>,
+}
+
+impl Salvaged {
+    /// The contents of a backup, whose zxid is above all that the lost entries can have had.
+    pub fn to_backup(&self) -> anyhow::Result<(SnapshotMeta, Machine)> {
+        let last = LogId {
+            term: Term(1),
+            index: self.last,
+        };
+        // `restore` replaces the member.
+        let member = Configuration::of_voters([NodeId(1)]).members()[0].clone();
+        let data = Inheritance::new(self.state.to_whole(), last, self.stamp);
+        Ok(data.found(member, identity::random()?, Clock::start().now()))
+    }
 }
 
 /// Whether a directory that a server would refuse is damaged, as opposed to empty or too new.
@@ -96,8 +116,9 @@ pub fn read(data: &Path) -> anyhow::Result<Salvaged> {
     }
     describe(&salvage.losses, &mut missing);
     Ok(Salvaged {
-        machine: salvage.machine,
+        state: salvage,
         last,
+        stamp: log.entries.get(&last).map_or(Time(0), |entry| entry.stamp),
         notes,
         missing,
     })

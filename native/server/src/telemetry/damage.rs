@@ -58,15 +58,16 @@ impl Damage {
     const fn remedy(self) -> &'static str {
         match self {
             Self::Directory => {
-                "this member loses its data when it stops. Run `otterkeeper backup`, then replace it"
+                "this member acknowledges nothing, and loses its data when it stops. Put the \
+                 directory back, or run `otterkeeper backup` and then replace the member"
             }
             Self::Identity | Self::Log | Self::Mark | Self::Snapshot => {
                 "this member is replacing it from memory, so do not restart it. If this lasts, run \
                  `otterkeeper backup`, and check the disk and its free space"
             }
             Self::Memory => {
-                "it may serve wrong data. Its files were kept, so restart it to load them, and test \
-                 the machine's memory"
+                "it serves no clients, and reloads its files if they are sound. Test the machine's \
+                 memory"
             }
             Self::ReceivedSnapshot => {
                 "check the sender with `otterkeeper doctor` before you replace anything"
@@ -101,6 +102,20 @@ impl Damage {
             tracing::info!("repaired: {}", finding.message);
             finding.repaired_at = Some(Instant::now());
         }
+    }
+
+    /// Remembers what this program found before it restarted itself.
+    pub(crate) fn was_repaired(self, message: &str) {
+        *self.finding() = Finding {
+            count: 1,
+            message: message.into(),
+            repaired_at: Some(Instant::now()),
+        };
+    }
+
+    pub(crate) fn finding_if_open(self) -> Option<String> {
+        let finding = self.finding();
+        finding.is_open().then(|| finding.message.clone())
     }
 
     /// Follows a condition that is checked again and again.

@@ -22,6 +22,8 @@ const REASONS: &[(&str, &[CloseCause])] = {
         ("cluster_provisional", &[Out(Outage::Provisional)]),
         ("cluster_yielded", &[Out(Outage::Yielded)]),
         ("old_copy", &[Out(Outage::OldCopy)]),
+        ("corrupt_memory", &[Out(Outage::CorruptMemory)]),
+        ("lost_directory", &[Out(Outage::LostDirectory)]),
         ("mirror", &[Mirror]),
         ("read_only_ended", &[ReadOnlyOver]),
     ]

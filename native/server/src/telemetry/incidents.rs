@@ -117,6 +117,7 @@ struct Tally {
     /// How many there were since the last line.
     unlogged: u64,
     logged: Option<Instant>,
+    last: Option<Instant>,
 }
 
 /// The tallies of this process, in the order of the enum.
@@ -125,6 +126,7 @@ static TALLIES: Mutex<[Tally; Incident::ALL.len()]> = Mutex::new(
         count: 0,
         unlogged: 0,
         logged: None,
+        last: None,
     }; Incident::ALL.len()],
 );
 
@@ -163,6 +165,7 @@ pub(crate) fn client_is_ahead(address: &str, seen: Index, applied: Index) {
 fn count_one(incident: Incident, now: Instant) -> Option<u64> {
     let tally = &mut TALLIES.lock().unwrap_or_else(PoisonError::into_inner)[incident as usize];
     tally.count += 1;
+    tally.last = Some(now);
     if tally
         .logged
         .is_some_and(|logged| now.duration_since(logged) < LINE_EVERY)
@@ -177,6 +180,12 @@ fn count_one(incident: Incident, now: Instant) -> Option<u64> {
 /// How many incidents of this kind there were since the start of the process.
 pub(crate) fn count(incident: Incident) -> u64 {
     TALLIES.lock().unwrap_or_else(PoisonError::into_inner)[incident as usize].count
+}
+
+/// The time since the last incident of this kind.
+pub(crate) fn last_age(incident: Incident) -> Option<Duration> {
+    let last = TALLIES.lock().unwrap_or_else(PoisonError::into_inner)[incident as usize].last;
+    last.map(|at| at.elapsed())
 }
 
 #[cfg(test)]

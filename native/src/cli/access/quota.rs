@@ -296,7 +296,7 @@ async fn create_limits(
     limits: &Limits,
 ) -> Result<Vec<Op>, Failure> {
     let place = limits_path(path);
-    let create = |path: &str, data| Op::create(path, data, CreateMode::Persistent);
+    let create = |path: &str, data| Op::create(path, data, CreateMode::Persistent).inheriting();
     let mut above = Vec::new();
     let mut at = path::parent(&place);
     while at != path::QUOTA {
@@ -304,7 +304,7 @@ async fn create_limits(
         at = path::parent(at);
     }
     for path in above.iter().rev() {
-        session.create_if_missing(path, vec![Acl::open()]).await?;
+        session.create_if_missing(path, Acl::inherited()).await?;
     }
     let limits = Some(limits.to_string().into());
     let used = Some(Usage::default().to_string().into());

@@ -26,6 +26,9 @@ use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
 
+/// A member that has run for less than this may still be catching up.
+const START_MS: u64 = 10_000;
+
 /// Diagnose the cluster and suggest how to fix any problems.
 ///
 /// The exit code is 1 if clients are affected, and 3 if no server can be reached.
@@ -147,7 +150,7 @@ fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
         findings.push((Level::Warning, text));
     }
     findings.extend(running.iter().filter_map(|one| disk(*one)));
-    findings.extend(running.iter().filter_map(|one| outage(*one)));
+    findings.extend(running.iter().filter_map(|one| outage(*one, cluster)));
     findings.extend(versions(&running));
     findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
@@ -239,10 +242,18 @@ fn disk((server, status): (&String, &Status)) -> Option<Finding> {
 }
 
 /// Whether a member that knows a leader still serves no clients.
-fn outage((server, status): (&String, &Status)) -> Option<Finding> {
+fn outage((server, status): (&String, &Status), cluster: &Cluster) -> Option<Finding> {
     let why = status.outage.as_ref()?;
     let is_news = status.state == State::Running && status.leader.is_some();
-    is_news.then(|| (Level::Warning, format!("{server} serves no clients: {why}")))
+    let report = status.id.and_then(|id| cluster.report(id));
+    let is_starting =
+        report.is_some_and(|report| report.uptime_ms < START_MS) || status.is_in("joining");
+    let level = if is_starting {
+        Level::Warning
+    } else {
+        Level::Problem
+    };
+    is_news.then(|| (level, format!("{server} serves no clients: {why}")))
 }
 
 /// Whether all members support a higher feature level than the cluster has.
@@ -329,9 +340,12 @@ fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
 /// What a server itself warns of.
 fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
     let level = |kind: &str| match kind {
-        Warning::RIVAL_CLUSTER | Warning::LATE_WRITE | Warning::TREE_FULL | Warning::DAMAGE => {
-            Level::Problem
-        }
+        Warning::RIVAL_CLUSTER
+        | Warning::LATE_WRITE
+        | Warning::TREE_FULL
+        | Warning::DAMAGE
+        | Warning::REFUSED_CLIENTS
+        | Warning::UNPROTECTED_MEMBERSHIP => Level::Problem,
         _ => Level::Warning,
     };
     let warnings = status.warnings.iter();

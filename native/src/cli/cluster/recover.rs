@@ -17,8 +17,10 @@ use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::new_cluster::{self, next_steps};
 use tokio::time::timeout;
 
+use self::export::Format;
 use self::survivor::{Survivor, unusable};
 use super::admin::survey::status_of;
+use crate::cli::args::lock_wait::LockWait;
 use crate::cli::args::place::{SettingsFiles, misused};
 use crate::cli::remote::protection::Access;
 
@@ -41,13 +43,18 @@ pub(crate) struct Args {
     /// Change nothing: report the last log entry in each directory, and which one to recover.
     #[arg(long)]
     check: bool,
-    /// Change nothing: save the directory's znodes as `export` would, to compare or import them.
+    /// Change nothing: save the directory's znodes as `export` would, to compare them.
     /// From a damaged directory, save what is readable, and exit with 1 if anything may be missing.
     #[arg(long, value_name = "FILE", conflicts_with = "check")]
     export: Option<PathBuf>,
+    /// Like --export, but save a backup for `restore`, after which fencing tokens keep growing.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["check", "export"])]
+    backup: Option<PathBuf>,
     /// Proceed even if other members of the old cluster are reachable.
     #[arg(long)]
     force: bool,
+    #[command(flatten)]
+    wait: LockWait,
     #[command(flatten)]
     access: Access,
 }
@@ -71,7 +78,10 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         return Err(why.context(unusable(path)));
     }
     if let Some(file) = &args.export {
-        return export::run(path, file);
+        return export::run(path, file, Format::Export);
+    }
+    if let Some(file) = &args.backup {
+        return export::run(path, file, Format::Backup);
     }
     let survivor = Survivor::read(path)?;
     let id = survivor.identity.node;
@@ -82,8 +92,12 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let (own, last) = (alone(&survivor), survivor.last_entry());
     drop(survivor);
     os::become_owner_of(path).with_context(|| unusable(path))?;
-    let (cluster, state) = new_cluster::recover(path, own).with_context(|| unusable(path))?;
-    let (znodes, next) = (state.tree().count(), next_steps(cluster));
+    let (cluster, state) =
+        new_cluster::recover(path, own, args.wait.is_on()).with_context(|| unusable(path))?;
+    let (znodes, next) = (
+        state.tree().count(),
+        next_steps(cluster) + args.wait.notice(),
+    );
     writeln!(
         io::stdout(),
         "member {id} is now a new single-member cluster with {znodes} znodes, as of {last}. Writes that the others \

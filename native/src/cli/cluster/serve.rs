@@ -5,8 +5,10 @@ mod variables;
 
 use core::net::SocketAddr;
 use std::io::Write;
+use std::path::Path;
 use std::process::ExitCode;
 
+use anyhow::ensure;
 use clap::CommandFactory;
 use otterkeeper_server::member::Launch;
 use otterkeeper_server::member::preflight::review::Review;
@@ -52,10 +54,21 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
             Err(error) => Ok(misused(error)),
         };
     }
+    let file = args.files.paths()[0].map(Path::to_owned);
     let read = move || args.files.below(args.settings.clone());
     match read().and_then(|(settings, cfg)| Launch::new(settings, cfg, follower)) {
         Ok(launch) => {
-            let launch = launch.reloading(move || Ok(read()?.0));
+            let launch = launch
+                .with_settings_file(file.as_deref())
+                .reloading(move || {
+                    // A pipe is empty by now, which would reset every setting.
+                    ensure!(
+                        file.as_deref()
+                            .is_none_or(|file| file.is_file() || !file.exists()),
+                        "--config is not a regular file, so it cannot be read again"
+                    );
+                    Ok(read()?.0)
+                });
             launch.run(&misspelt_variables(), colours(), args.peer_proxy)
         }
         Err(error) => Ok(misused(error)),

@@ -11,7 +11,7 @@ pub(crate) struct RecipeRemote {
     #[command(flatten)]
     remote: Remote,
     /// ACL of the znodes that this command creates, such as `auth::cdrwa`. By default they get
-    /// their parent's ACL if you have credentials, and are open otherwise.
+    /// their parent's ACL, plus all permissions for you.
     #[arg(long, env = "OTTERKEEPER_ACL", hide_env_values = true, value_name = "ACL", value_parser = list)]
     acl: Option<AclList>,
 }

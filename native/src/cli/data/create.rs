@@ -1,5 +1,7 @@
 //! `create` and `put`: create a znode. On the command line, `create` keeps an ephemeral znode until it is stopped.
 
+use std::env;
+
 use otterkeeper_client::ClientError;
 use otterkeeper_node::recipe::Parents;
 use otterkeeper_node::request::{
@@ -49,7 +51,8 @@ pub(crate) struct Args {
     /// Data to store in the znode.
     #[arg(conflicts_with = "file")]
     data: Option<String>,
-    /// ACL of the znode, such as `world:anyone:r,auth::cdrwa` [default: `world:anyone:cdrwa`]
+    /// ACL of the znode, such as `world:anyone:r,auth::cdrwa`. By default it is OTTERKEEPER_ACL, or else
+    /// the parent's ACL plus all permissions for you.
     #[arg(value_parser = list)]
     acl: Option<AclList>,
     /// Same as the ACL argument, for use with --file.
@@ -70,6 +73,17 @@ pub(crate) struct PutArgs {
     /// The new data.
     #[arg(required_unless_present = "file", conflicts_with = "file")]
     data: Option<String>,
+    /// ACL of the znodes that this creates. The default is as for `create`.
+    #[arg(long, value_name = "ACL", value_parser = list)]
+    acl: Option<AclList>,
+}
+
+fn default_acl() -> Result<Vec<Acl>, Failure> {
+    let Some(text) = env::var_os("OTTERKEEPER_ACL").filter(|text| !text.is_empty()) else {
+        return Ok(Acl::inherited());
+    };
+    let invalid = |why| Failure::Usage(format!("OTTERKEEPER_ACL is not valid: {why}"));
+    Ok(list(&text.to_string_lossy()).map_err(invalid)?.0)
 }
 
 /// Parses the time to live of a znode.
@@ -106,7 +120,7 @@ impl Args {
         Ok(Op::Create {
             path: self.path,
             data: self.source.data(self.data)?,
-            acl: acl.map_or_else(|| vec![Acl::open()], |AclList(acl)| acl),
+            acl: acl.map_or_else(default_acl, |AclList(acl)| Ok(acl))?,
             mode,
             stat: false,
         })
@@ -166,6 +180,7 @@ pub(crate) async fn put(args: PutArgs, session: &mut Session<'_>) -> Result<(), 
         source: args.source,
         path: args.path,
         data: args.data,
+        acl: args.acl,
         ..Args::default()
     };
     run(args, session).await

@@ -80,9 +80,11 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 impl Draft {
     fn new(path: &str, text: &str) -> Result<Self, Failure> {
         // The end of the name tells an editor what kind of text it is.
+        let name = path::name(path);
+        let end = &name[name.ceil_char_boundary(name.len().saturating_sub(100))..];
         let (mut opened, file) = tempfile::Builder::new()
             .prefix("otterkeeper-")
-            .suffix(&format!("-{}", path::name(path)))
+            .suffix(&format!("-{end}"))
             .tempfile()
             .and_then(|file| Ok(file.keep()?))
             .map_err(|error| unusable(&std::env::temp_dir(), &error))?;

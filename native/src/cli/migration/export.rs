@@ -160,7 +160,8 @@ pub(crate) async fn lines_of(
     // A linearizable read makes sure that the server has everything that was committed before.
     session.latest(ReadKind::Exists, root).await?;
     let path = utf8_percent_encode(root, NON_ALPHANUMERIC);
-    let mut body = ask(session, &format!("/api/v1/export?path={path}")).await?;
+    let old = if session.reads_old() { "&old" } else { "" };
+    let mut body = ask(session, &format!("/api/v1/export?path={path}{old}")).await?;
     let bar = progress(None, "bytes exported");
     let mut end = Vec::new();
     while let Some(part) = next_part(&mut body).await {

@@ -11,6 +11,7 @@ use otterkeeper_node::wire::snapshot::Counts;
 use otterkeeper_server::storage::new_cluster::next_steps;
 
 use super::backup_file::{read, summary};
+use crate::cli::args::lock_wait::LockWait;
 use crate::cli::args::place::PlaceArgs;
 
 /// Create the data directory of a new single-member cluster from a backup.
@@ -24,6 +25,8 @@ pub(crate) struct Args {
     file: PathBuf,
     #[command(flatten)]
     place: PlaceArgs,
+    #[command(flatten)]
+    wait: LockWait,
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
@@ -34,13 +37,14 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let warning = args.place.memory_warning(machine.tree());
     let cluster = place.found(
         Intent::Restore,
-        Inheritance::new(machine, meta.last, meta.stamp),
+        Inheritance::new(machine, meta.last, meta.stamp).waiting_for_locks(args.wait.is_on()),
     )?;
     let data = place.data.display();
     writeln!(
         io::stdout(),
-        "restored {restored} into {data}.\n{}",
-        next_steps(cluster)
+        "restored {restored} into {data}.\n{}{}",
+        next_steps(cluster),
+        args.wait.notice()
     )?;
     if let Some(warning) = warning {
         writeln!(io::stderr(), "warning: {warning}")?;

@@ -10,7 +10,7 @@ pub(crate) fn explain(error: Error, path: &str) -> String {
         Error::BadVersion => "read it again, or omit -v",
         Error::NotEmpty => &format!("or use `deleteall {path}` to delete the whole subtree"),
         Error::InvalidAcl => {
-            "use comma-separated SCHEME:ID:cdrwa entries; the auth scheme means the identities given with --auth"
+            "use comma-separated SCHEME:ID:cdrwa entries; the auth scheme means the identities given with --auth, and an inherited ACL must let you read the znode"
         }
         Error::NoAuth => {
             &format!("check the ACL with `acl get {path}`, or authenticate with --auth")

@@ -165,6 +165,11 @@ impl<'a> Session<'a> {
         self.call(path, Request::Read(read)).await
     }
 
+    /// Whether the server has no leader, or is a mirror.
+    pub(crate) fn reads_old(&self) -> bool {
+        self.remote.reads_old.get()
+    }
+
     /// Reads a znode linearizably without printing, or from a server without a leader as it is there. Returns the zxid
     /// of the reply too.
     pub(crate) async fn latest(

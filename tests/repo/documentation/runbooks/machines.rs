@@ -1,5 +1,7 @@
 //! Four machines with settings files, TLS and secrets, as the runbooks assume.
 
+use std::path::Path;
+
 use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::free_address;
@@ -7,6 +9,7 @@ use otterkeeper_tests::process::free_address;
 use super::super::manual;
 use super::super::markdown::{Block, Page};
 use super::super::operator::{DESK, Operator, SETTINGS};
+use crate::released::programs::upgraded;
 
 /// The fourth machine is not in the peer list. The last address is a spare.
 const HOSTS: [u64; 5] = [1, 2, 3, 4, 13];
@@ -28,12 +31,23 @@ pub(super) fn runbooks() -> impl Iterator<Item = Block> {
 /// The shell blocks of one section.
 pub(super) fn runbook(section: &str) -> Vec<String> {
     let blocks = runbooks().filter(|block| block.section == section);
-    blocks.map(|block| block.text).collect()
+    // Today's pages lack the texts that these steps replace.
+    let file = Path::new("docs/recovery.md");
+    blocks.map(|block| upgraded(file, block.text)).collect()
 }
 
 impl Machines {
     /// Starts members 1 to 3, and waits until they serve.
     pub(super) fn start() -> Self {
+        Self::start_with(40_000)
+    }
+
+    /// The same for a disaster, after which the cluster waits for 4/3 of its longest session.
+    pub(super) fn start_with_short_sessions() -> Self {
+        Self::start_with(6_000)
+    }
+
+    fn start_with(session_max_ms: u32) -> Self {
         let mut addresses = Vec::new();
         for host in HOSTS {
             let http = free_address();
@@ -53,7 +67,7 @@ impl Machines {
             ("OTTERKEEPER_ADMIN_TOKEN", format!("@{}", file("token"))),
         ]
         .into();
-        (1..=4).for_each(|id| machines.install(id));
+        (1..=4).for_each(|id| machines.install(id, session_max_ms));
         machines
             .operator
             .type_in("# On every machine\nsystemctl start otterkeeper");
@@ -61,7 +75,7 @@ impl Machines {
         machines
     }
 
-    fn install(&self, id: u64) {
+    fn install(&self, id: u64, session_max_ms: u32) {
         let secure = self.credentials.toml().replace("{id}", &id.to_string());
         let settings = format!(
             r#"id = {id}
@@ -75,6 +89,7 @@ impl Machines {
             reconfig = true
             super-digest = "{}"
             election-min-ms = 1500
+            session-max-ms = {session_max_ms}
             "#,
             digest_id("super:PASSWORD"),
         );

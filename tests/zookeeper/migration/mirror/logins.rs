@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::TcpStream;
 
-use otterkeeper_tests::process::{free_address, otterkeeper, wait_for_success};
+use otterkeeper_tests::process::{free_address, http, otterkeeper, wait_for_success, wait_until};
 
 use super::{Port, Site, says, waits_because};
 
@@ -26,6 +26,25 @@ fn a_demand_for_a_login_is_remembered_until_the_mirror_has_it() {
         waits_because(&site.mirror(&["--take-over", half]), DEMAND);
     }
     says(&site.mirror(&["--take-over", USER, ENFORCE]), "Taking over");
+}
+
+#[test]
+fn no_reader_is_served_without_the_login_that_zookeeper_demands() {
+    let ((site, port), second) = (site(""), free_address());
+    port.demand_login();
+    let [one, two] = site.peers(&second);
+    let mirror = site.mirror(&[&one, &two]);
+    let _member = site.serve(2, &second, &[&one, &two]);
+    says(&mirror, "transactions behind");
+    for server in [&site.http, &second] {
+        let export = || http(server, "POST", "/api/v1/export").unwrap_or_default();
+        wait_until("it refuses", export, |(code, _)| *code == 401);
+        assert!(
+            !otterkeeper(&["ls", "/", "--server", server])
+                .status
+                .success()
+        );
+    }
 }
 
 #[test]

@@ -363,13 +363,6 @@ impl Engine {
         if runner.recipe().status() == RecipeStatus::Idle {
             out.events.push(Update::Ended);
         }
-        if let Some(parent) = out.hidden_acl {
-            let why = format!(
-                "permission denied to read the whole ACL of {parent}, which new znodes would get: \
-                 check the credentials, or choose an ACL with the `acl` option"
-            );
-            self.causes.insert(id, why);
-        }
         for (call, request) in out.requests {
             self.ask(Caller::Recipe(id, call), request);
         }

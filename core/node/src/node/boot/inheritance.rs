@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use super::lock_wait;
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
 use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig, OLDEST_LEVEL};
@@ -24,6 +25,7 @@ pub struct Inheritance {
     stamp: Time,
     sessions: Vec<ImportedSession>,
     level: u32,
+    waits: bool,
 }
 
 impl Inheritance {
@@ -36,6 +38,7 @@ impl Inheritance {
             stamp,
             sessions: Vec::new(),
             level: FEATURE_LEVEL,
+            waits: false,
         }
     }
 
@@ -49,6 +52,13 @@ impl Inheritance {
     #[must_use]
     pub fn with_sessions(self, sessions: Vec<ImportedSession>) -> Self {
         Self { sessions, ..self }
+    }
+
+    /// Whether the new cluster opens no session for 4/3 of its `session_max`, because clients of the
+    /// lost one may still hold locks.
+    #[must_use]
+    pub fn waiting_for_locks(self, waits: bool) -> Self {
+        Self { waits, ..self }
     }
 
     /// Raises the state only to this feature level, so that members of the previous release can join.
@@ -110,6 +120,10 @@ impl Inheritance {
         for session in self.sessions {
             self.state.import_session(session);
         }
+        lock_wait::mark(
+            &mut self.state,
+            self.waits && !Flaw::RestoreServesAtOnce.is(flaw),
+        );
         let index = match Flaw::RestoreRepeatsZxids.is(flaw) {
             false => first_index(self.last.index, self.stamp, now),
             true => Index(self.last.index.0 + (1 << 40)),

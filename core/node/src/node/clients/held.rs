@@ -1,4 +1,5 @@
-//! Writes that wait until servers are identified, or a membership change is answered.
+//! Writes that wait until servers are identified, a membership change is answered, or the ACL that
+//! they inherit is certain.
 //!
 //! A client's change of the members names new servers by their addresses, but the log holds replica ids. So the driver
 //! asks each new server first. Until all have answered, the change and the later writes of its connection are held
@@ -12,6 +13,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use super::heirs::Heir;
 use crate::base::id::{ConnId, NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
 use crate::service::command::{LogCommand, WriteRequest};
@@ -40,6 +42,7 @@ struct HeldWrite {
     /// New members that this write names and that are not identified yet.
     unknown: usize,
     identified: Vec<(NodeId, ReplicaId)>,
+    heir: Option<Heir>,
 }
 
 /// Which replica is to become `member` by write `number` of this connection?
@@ -73,9 +76,8 @@ impl HeldWrites {
         self.changes.insert((conn, number));
     }
 
-    /// A write was answered. Returns whether later ones may have waited for that.
-    pub(super) fn answered(&mut self, conn: ConnId, number: u64) -> bool {
-        self.changes.remove(&(conn, number))
+    pub(super) fn answered(&mut self, conn: ConnId, number: u64) {
+        self.changes.remove(&(conn, number));
     }
 
     /// Bytes of the held commands.
@@ -84,13 +86,21 @@ impl HeldWrites {
     }
 
     /// Holds a write until `unknown` questions about it are answered, and all writes before it are released.
-    pub(super) fn hold(&mut self, conn: ConnId, number: u64, command: Bytes, unknown: usize) {
+    pub(super) fn hold(
+        &mut self,
+        conn: ConnId,
+        number: u64,
+        command: Bytes,
+        unknown: usize,
+        heir: Option<Heir>,
+    ) {
         self.bytes += command.len() as u64;
         self.conns.entry(conn).or_default().push_back(HeldWrite {
             number,
             command,
             unknown,
             identified: Vec::new(),
+            heir,
         });
     }
 
@@ -146,21 +156,26 @@ impl HeldWrites {
     }
 
     /// Takes the first write of a connection that need not be held any longer, with its number.
-    pub(super) fn release(&mut self, conn: ConnId) -> Option<(u64, Bytes)> {
+    /// `inherit` gives the command of an heir, if that can have its ACLs now.
+    pub(super) fn release(
+        &mut self,
+        conn: ConnId,
+        inherit: impl FnOnce(&mut Heir, u64) -> Option<Bytes>,
+    ) -> Option<(u64, Bytes)> {
         let last = self.first_change(conn).unwrap_or(u64::MAX);
         let writes = self.conns.get_mut(&conn)?;
-        let is_free = |write: &mut HeldWrite| write.unknown == 0 && write.number <= last;
-        let Some(write) = writes.pop_front_if(is_free) else {
-            if writes.is_empty() {
-                self.conns.remove(&conn);
-            }
-            return None;
+        let is_free = |write: &&mut HeldWrite| write.unknown == 0 && write.number <= last;
+        let first = writes.front_mut().filter(is_free)?;
+        let command = match &mut first.heir {
+            Some(heir) => inherit(heir, first.number)?,
+            None if first.identified.is_empty() => first.command.clone(),
+            None => with_identities(first.command.clone(), first.identified.clone()),
         };
+        let write = writes.pop_front()?;
+        if writes.is_empty() {
+            self.conns.remove(&conn);
+        }
         self.bytes -= write.command.len() as u64;
-        let command = match write.identified.is_empty() {
-            true => write.command,
-            false => with_identities(write.command, write.identified),
-        };
         Some((write.number, command))
     }
 

@@ -56,7 +56,7 @@ impl Clients {
         let Some(client) = self.conns.get(&conn) else {
             return;
         };
-        let enough = client.ids.suffice(&replica.config);
+        let enough = replica.accepts(&client.ids);
         let ids = client.ids.clone();
         let zxid = replica.zxid();
         let answered = |result| {
@@ -142,7 +142,9 @@ pub(super) fn why_no_writes(outage: Option<Outage>, replica: &Replica) -> CloseC
 /// Whether clients that are content with reads are served when this node can do no more. Those of a mirror always are, so
 /// that its znodes can be compared with ZooKeeper's.
 pub(super) fn serves_readers(replica: &Replica) -> bool {
-    (replica.config.read_only_mode || replica.machine.is_mirror()) && replica.barred.is_none()
+    (replica.config.read_only_mode || replica.machine.is_mirror())
+        && replica.barred.is_none()
+        && !replica.is_corrupt
 }
 
 #[cfg(test)]

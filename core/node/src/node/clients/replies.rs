@@ -119,9 +119,8 @@ impl Clients {
         else {
             return None;
         };
-        let is_served = client.replies.is_empty()
-            && client.lease.allows(now)
-            && client.ids.suffice(&replica.config);
+        let is_served =
+            client.replies.is_empty() && client.lease.allows(now) && replica.accepts(&client.ids);
         is_served.then(|| (session, client.ids.all()))
     }
 
@@ -156,6 +155,7 @@ impl Clients {
         self.confirmations.applied(replica.zxid());
         while let Some(conn) = self.confirmations.next_passed() {
             self.serve(conn, replica);
+            self.release_writes(conn, replica);
         }
     }
 

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use super::Clients;
 use super::commands::CommandOrigin;
 use super::conn::ConnState;
+use super::heirs::Heir;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
 use crate::config::SHORT_REQUEST_BYTES;
@@ -37,18 +38,40 @@ impl Clients {
         conn: ConnId,
         attachment: (SessionId, Index),
         tag: u64,
-        request: &WriteRequest,
+        mut request: WriteRequest,
         replica: &mut Replica,
     ) {
-        match self.accept_write(conn, attachment, tag, request, replica) {
-            Ok((number, command)) if self.held.holds(conn) => {
-                self.held.hold(conn, number, command, 0);
-            }
-            Ok((number, command)) => {
-                let origin = CommandOrigin::Write { conn, number };
-                self.commands.push(origin, command);
-            }
-            Err(error) => self.refuse(conn, tag, request.once(), error, replica),
+        let Some(client) = self.conns.get(&conn) else {
+            return;
+        };
+        // On ZooKeeper's protocol, the client always names the ACL.
+        let (is_native, after, tree) = (
+            !client.is_zookeeper,
+            client.acl_changed_by,
+            replica.machine.tree(),
+        );
+        let inherits = is_native && request.inherits();
+        let is_heir = inherits && !client.can_inherit_now(&request, tree);
+        let is_locked_out = inherits && !is_heir && request.inherit(&client.ids, replica);
+        let may_change_acl = is_native && request.may_change_acl(tree);
+        let (number, command) = match self.accept_write(conn, attachment, tag, &request, replica) {
+            Ok(write) => write,
+            Err(error) => return self.refuse(conn, tag, request.once(), error, replica),
+        };
+        if (is_locked_out || may_change_acl)
+            && let Some(client) = self.conns.get_mut(&conn)
+        {
+            client.locked_out.extend(is_locked_out.then_some(number));
+            client.acl_changed_by = if may_change_acl { number } else { after };
+        }
+        if is_heir {
+            let heir = self.heir(conn, request, after, replica);
+            self.held.hold(conn, number, command, 0, heir);
+        } else if self.held.holds(conn) {
+            self.held.hold(conn, number, command, 0, None);
+        } else {
+            let origin = CommandOrigin::Write { conn, number };
+            self.commands.push(origin, command);
         }
     }
 
@@ -83,7 +106,7 @@ impl Clients {
         if unknown.is_empty() && !is_held {
             return self.commands.push(origin, command);
         }
-        self.held.hold(conn, number, command, unknown.len());
+        self.held.hold(conn, number, command, unknown.len(), None);
         for (id, address) in unknown {
             let absent = learners.contains(&id).then_some(ReplicaId::NOT_STARTED);
             let question = self.held.ask(conn, number, (id, absent), replica.now);
@@ -117,7 +140,7 @@ impl Clients {
         let may = self.conns.get(&conn).is_some_and(|client| {
             replica.config.reconfig
                 && matches!(client.state, ConnState::Attached { .. })
-                && client.ids.suffice(&replica.config)
+                && replica.accepts(&client.ids)
                 && replica.machine.may_reconfigure(client.ids.all())
         });
         match may {
@@ -127,14 +150,28 @@ impl Clients {
     }
 
     /// The driver has identified a server, or has failed to. Writes that waited for this go on.
-    pub(in crate::node) fn server_identified(&mut self, question: u64, replica: Option<ReplicaId>) {
-        if let Some(conn) = self.held.answer(question, replica) {
-            self.release_writes(conn);
+    pub(in crate::node) fn server_identified(
+        &mut self,
+        question: u64,
+        found: Option<ReplicaId>,
+        replica: &Replica,
+    ) {
+        if let Some(conn) = self.held.answer(question, found) {
+            self.release_writes(conn, replica);
         }
     }
 
-    fn release_writes(&mut self, conn: ConnId) {
-        while let Some((number, command)) = self.held.release(conn) {
+    pub(super) fn release_writes(&mut self, conn: ConnId, replica: &Replica) {
+        if !self.held.holds(conn) {
+            return;
+        }
+        let (Some(client), passed) = (self.conns.get_mut(&conn), self.confirmations.passed())
+        else {
+            return;
+        };
+        let mut inherit = |heir: &mut Heir, number| heir.command((client, number), passed, replica);
+        while let Some((number, command)) = self.held.release(conn, &mut inherit) {
+            self.has_released = true;
             let origin = CommandOrigin::Write { conn, number };
             self.commands.push(origin, command);
         }
@@ -225,11 +262,14 @@ impl Clients {
         }
         let closed = matches!(result, Ok(Response::Closed));
         let zxid = replica.zxid();
-        let cause = result
-            .as_ref()
-            .err()
-            .copied()
-            .and_then(RefusalCause::of_machine);
+        client.applied = number;
+        let is_locked_out = client.locked_out.contains(&number);
+        client.locked_out.retain(|later| *later > number);
+        let cause = match result {
+            Err(Error::InvalidAcl) if is_locked_out => Some(RefusalCause::InheritedAcl),
+            Err(error) => RefusalCause::of_machine(error),
+            Ok(_) => None,
+        };
         let reply = Reply { zxid, result };
         match client.replies.take_write(number) {
             Some(tag) => replica.out.push(NodeOutput::Reply {
@@ -245,9 +285,8 @@ impl Clients {
         }
         let origin = CommandOrigin::Write { conn, number };
         self.commands.settle(origin, replica);
-        if self.held.answered(conn, number) {
-            self.release_writes(conn);
-        }
+        self.held.answered(conn, number);
+        self.release_writes(conn, replica);
         if closed {
             self.close(conn, CloseCause::Closed, replica);
         }

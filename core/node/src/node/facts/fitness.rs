@@ -40,7 +40,7 @@ impl Unfit {
     const fn bars_leading(self) -> bool {
         matches!(
             self,
-            Self::CorruptMemory | Self::FullDisk | Self::WrongClock
+            Self::CorruptMemory | Self::FullDisk | Self::WrongClock | Self::LostDirectory
         )
     }
 }

@@ -99,12 +99,14 @@ pub(in crate::node) fn extend_deadlines(stall: Span, replica: &mut Replica) {
     replica.note(Note::StallForgiven { us: stall.0 });
 }
 
-/// No client can reach a provisional cluster, so the timeouts of its sessions start when it begins to serve.
-pub(in crate::node) fn set_provisional(is_provisional: bool, replica: &mut Replica) {
-    if replica.barred.is_some() && !is_provisional {
+/// Begins or ends an outage that the driver imposes. No client gets through meanwhile, so the
+/// sessions' timeouts start when it ends.
+pub(in crate::node) fn set_barred(outage: Outage, is_on: bool, replica: &mut Replica) {
+    if is_on {
+        replica.barred = Some(outage);
+    } else if replica.barred.take_if(|barred| *barred == outage).is_some() {
         for (session, _) in replica.machine.sessions() {
             replica.deadlines.touch(replica.now, session);
         }
     }
-    replica.barred = is_provisional.then_some(Outage::Provisional);
 }

@@ -11,6 +11,10 @@ impl Replica {
     pub(in crate::node) fn own_outage(&self, grace: Span) -> Option<Outage> {
         if self.config.has(Flaw::StalledMemberServes) {
             None
+        } else if self.is_corrupt {
+            Some(Outage::CorruptMemory)
+        } else if self.has_lost_directory {
+            Some(Outage::LostDirectory)
         } else if self.barred.is_some() {
             self.barred
         } else if self.is_outsider() {
@@ -19,8 +23,10 @@ impl Replica {
             Some(Outage::DiskStalled)
         } else if self.lag.receives_snapshot && !self.config.has(Flaw::ClientsOutliveInstall) {
             Some(Outage::Snapshot)
+        } else if self.lags_at(grace) <= self.now {
+            Some(Outage::Behind)
         } else {
-            (self.lags_at(grace) <= self.now).then_some(Outage::Behind)
+            self.waits_for_old_locks().then_some(Outage::OldLocks)
         }
     }
 

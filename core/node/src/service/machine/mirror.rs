@@ -8,6 +8,7 @@ use crate::request::{Error, EventKind};
 use crate::service::command::{Applied, Change, Mirror, MirroredChange, Origin};
 use crate::service::path;
 use crate::service::stored::StoredZnode;
+use crate::service::tree::Znode;
 
 /// The feature level of a cluster that began as a mirror. Its log has `LogCommand::Mirror`.
 const MIRROR: u32 = 2;
@@ -36,6 +37,14 @@ impl Machine {
         }
         let (facts, _) = self.tree.get(path::MIRROR)?.open();
         (facts.czxid == Index(0)).then_some(facts.version)
+    }
+
+    /// Whether this is a mirror whose ZooKeeper serves only clients that have logged in. The ACL
+    /// version of its mark says so.
+    #[must_use]
+    pub fn mirrors_login(&self) -> bool {
+        let is_marked = |mark: Znode<'_>| mark.open().0.aversion > 0;
+        self.tree.get(path::MIRROR).is_some_and(is_marked) && self.is_mirror()
     }
 
     pub(super) fn mirror(

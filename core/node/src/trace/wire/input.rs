@@ -67,6 +67,7 @@ enum Enclosed {
     RateLimit(u32),
     LeaderPriority(u32),
     Candidacy(NodeId, Candidacy),
+    AskingPeers(bool),
 }
 
 impl StoredInput {
@@ -130,6 +131,7 @@ impl StoredInput {
             NodeInput::RateLimit(limit) => Enclosed::RateLimit(limit).seal(),
             NodeInput::LeaderPriority(priority) => Enclosed::LeaderPriority(priority).seal(),
             NodeInput::Candidacy { from, candidacy } => Enclosed::Candidacy(from, candidacy).seal(),
+            NodeInput::AskingPeers(is_on) => Enclosed::AskingPeers(is_on).seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -218,6 +220,7 @@ fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::RateLimit(limit) => NodeInput::RateLimit(limit),
         Enclosed::LeaderPriority(priority) => NodeInput::LeaderPriority(priority),
         Enclosed::Candidacy(from, candidacy) => NodeInput::Candidacy { from, candidacy },
+        Enclosed::AskingPeers(is_on) => NodeInput::AskingPeers(is_on),
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

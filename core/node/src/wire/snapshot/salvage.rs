@@ -13,7 +13,7 @@ use bytes::Bytes;
 use super::{MARKED_ZNODE, Rebuild, TOTALS, Totals, ZNODE, take};
 use crate::config::FEATURE_LEVEL;
 use crate::raft::message::{Entry, Payload};
-use crate::request::{Acl, Op};
+use crate::request::{Acl, CreateMode, Op};
 use crate::service::command::{Applied, LogCommand};
 use crate::service::machine::{Constants, Machine};
 use crate::service::path;
@@ -191,6 +191,27 @@ impl Salvage {
             self.doubt(uses);
         }
         Ok(())
+    }
+
+    /// The znodes as a state that a cluster can start from. It has no sessions, which may be lost,
+    /// and so no ephemeral znodes.
+    #[must_use]
+    pub fn to_whole(&self) -> Machine {
+        let (old, is_lost) = (&self.machine, |path| {
+            self.losses.placeholders.contains(path)
+        });
+        let znodes = old.tree.iter().zip(old.stored());
+        let kept = znodes.filter(|(znode, stored)| {
+            znode.mode() != CreateMode::Ephemeral
+                && !(path::is_system(stored.path) && is_lost(stored.path))
+        });
+        let max_depth = old.constants.as_ref().map_or(u32::MAX, |own| own.max_depth);
+        let uncounted = Machine::of_stored([0; 32], max_depth, kept.map(|(_, stored)| stored));
+        let counted = uncounted.stored().map(|mut znode| {
+            znode.stat.num_children = uncounted.tree.children(znode.path).count() as u32;
+            znode
+        });
+        Machine::of_stored([0; 32], max_depth, counted)
     }
 
     /// Notes what an entry writes that cannot be applied, because an earlier one is lost.

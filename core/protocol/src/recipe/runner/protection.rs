@@ -1,20 +1,18 @@
-//! Which ACL a recipe's znodes get.
-// See docs/recipes.md#access-control.
+//! Which ACL a client asks for where its caller names none. The member applies the rule.
+// See docs/access.md#new-znodes.
 
-use alloc::string::String;
 use alloc::vec::Vec;
 use core::slice;
 
-use crate::request::{Acl, Identity, Op, Request};
-use crate::service::path;
+use crate::request::{Acl, Op, Request};
 
 /// How a client protects the znodes of its recipes.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub enum Protection {
-    /// The client has no credentials, so they stay open.
+    /// The client has no credentials. They inherit their ACL, or are open if the server cannot do that.
     #[default]
     Open,
-    /// They get the ACL of their parent.
+    /// They inherit their ACL, or are refused if the server cannot do that.
     Inherit,
     /// They get the client's default ACL.
     Fixed(Vec<Acl>),
@@ -27,48 +25,24 @@ impl Protection {
             *self = Self::Inherit;
         }
     }
-}
 
-/// The parent and the ACL of each open znode that a request creates.
-pub(super) fn open_znodes(request: &mut Request) -> impl Iterator<Item = (&str, &mut Vec<Acl>)> {
-    let ops = match request {
-        Request::Write(op) => slice::from_mut(op),
-        Request::Multi(ops) => ops,
-        _ => &mut [],
-    };
-    ops.iter_mut().filter_map(|op| match op {
-        Op::Create { path, acl, .. } if *acl == [Acl::open()] => Some((path::parent(path), acl)),
-        _ => None,
-    })
-}
-
-/// Whether the server has hidden password hashes. A copy of such an ACL would lock its users out.
-pub(super) fn is_masked(acl: &[Acl]) -> bool {
-    acl.iter()
-        .any(|it| it.scheme == "digest" && it.id.ends_with(":x"))
-}
-
-/// Adds all permissions for a client with these identities, so that it can use what it creates.
-pub(super) fn with_own_rights(mut acl: Vec<Acl>, ids: &[Identity]) -> Vec<Acl> {
-    let proved = || {
-        ids.iter()
-            .filter(|it| !matches!(&*it.scheme, "ip" | "super"))
-    };
-    let is_own = |entry: &Acl| {
-        // `whoAmI` names digest users without their hash.
-        let user = entry
-            .id
-            .split_once(':')
-            .filter(|_| entry.scheme == "digest");
-        let name = user.map_or(&*entry.id, |(name, _)| name);
-        entry.perms == Acl::ALL && proved().any(|it| it.scheme == entry.scheme && it.id == name)
-    };
-    if proved().next().is_some() && !acl.iter().any(is_own) {
-        acl.push(Acl {
-            perms: Acl::ALL,
-            scheme: "auth".into(),
-            id: String::new(),
-        });
+    /// Protects the znodes that a recipe's request creates.
+    pub(super) fn apply(&self, request: &mut Request) {
+        let ops = match request {
+            Request::Write(op) => slice::from_mut(op),
+            Request::Multi(ops) => ops,
+            _ => &mut [],
+        };
+        for op in ops {
+            if let Op::Create { acl, .. } = op
+                && *acl == [Acl::open()]
+            {
+                *acl = match self {
+                    Self::Open => Acl::inherited(),
+                    Self::Inherit => Acl::inherited_or_refused(),
+                    Self::Fixed(own) => own.clone(),
+                };
+            }
+        }
     }
-    acl
 }

@@ -93,6 +93,8 @@ struct World {
     may_split: Option<Time>,
     /// Whether the two clusters may first meet when the new one is too old to yield.
     may_meet_late: bool,
+    /// Until then, clients of a lost cluster may believe that they hold its locks.
+    locks_end_at: Time,
     has_ballast: bool,
     has_slow_disk: bool,
     writes: BTreeMap<Uid, Writes>,
@@ -138,6 +140,7 @@ impl World {
             chaos_until: START,
             may_split: None,
             may_meet_late: false,
+            locks_end_at: Time(0),
             has_ballast: false,
             has_slow_disk: false,
             writes: BTreeMap::new(),

@@ -282,18 +282,35 @@ async fn may_administer(
 ) -> Result<(), Refusal> {
     let security = &site.security;
     if !security.guards_administration() {
-        return Ok(());
+        return may_administer_by_default(site, arrival, headers).await;
     }
     if security.admin_listen.is_some() && !arrival.is_for_administrators {
         let why =
             "administration is served on a separate port: use the server's --admin-listen address";
         return Err(Refusal::forbidden(why));
     }
-    let needs_no_proof = security.admin_token.is_none() && security.admin_certificates.is_empty();
-    match needs_no_proof || proves_administration(site, arrival, headers).await? {
-        true => Ok(()),
-        false => Err(only_administrators()),
+    if !security.has_admin_credentials() || proves_administration(site, arrival, headers).await? {
+        return Ok(());
     }
+    Err(only_administrators())
+}
+
+/// Without a configured administrator, only this machine and the members' machines administer.
+async fn may_administer_by_default(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
+    if arrival.is_local
+        || arrival.proof.is_member
+        || proves_administration(site, arrival, headers).await?
+        || is_member_host(site, arrival.address.ip()).await?
+    {
+        return Ok(());
+    }
+    let why = "this server has no --admin-token, so it accepts administration only from the \
+               members' machines: run the command there, or give all servers a token";
+    Err(Refusal::forbidden(why).admins_only())
 }
 
 /// Whether the sender of a request has proved to be an administrator, or is one by the port that it uses.
@@ -338,12 +355,22 @@ async fn proves_administration(
     .await?
 }
 
-async fn may_see_everything(
+/// The rule for backups.
+pub(super) async fn may_see_everything(
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
 ) -> Result<Clearance, Refusal> {
     may_administer(site, arrival, headers).await?;
+    may_read_all_data(site, arrival, headers).await
+}
+
+/// Checks that the sender is an administrator, or that the tree hides nothing from it.
+async fn may_read_all_data(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<Clearance, Refusal> {
     let clearance = Clearance {
         ignores_acls: is_administrator(site, arrival, headers).await?,
     };
@@ -374,7 +401,13 @@ async fn may_see_clients(
     {
         return Ok(());
     }
-    match may_see_everything(site, arrival, headers).await {
+    // These lists are no administration, so by default only the data decides.
+    let clearance = if site.security.guards_administration() {
+        may_see_everything(site, arrival, headers).await
+    } else {
+        may_read_all_data(site, arrival, headers).await
+    };
+    match clearance {
         Ok(_) => Ok(()),
         Err(refusal) if refusal.code.is_server_error() => Err(refusal),
         Err(_) => {

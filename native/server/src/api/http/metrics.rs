@@ -12,10 +12,10 @@ use otterkeeper_node::raft::note::Role;
 use otterkeeper_node::service::quota::{Limits, Usage};
 
 use super::site::Site;
+use crate::api::warnings;
 use crate::api::zookeeper::Monitor;
 use crate::driver::NodeHandle;
 use crate::os::open_files;
-use crate::security::{Security, Unprotected};
 use crate::telemetry::disconnections::by_reason;
 use crate::telemetry::durations::{
     BOUNDS, COMMITS, Durations, LEADERLESS, LOG_WRITES, Operation, SNAPSHOTS,
@@ -30,7 +30,6 @@ const QUOTAS_LISTED: usize = 1_000;
 pub(super) fn metrics_of(
     site: &Site,
     monitor: &Monitor,
-    security: &Security,
     failure_tolerance: Option<usize>,
 ) -> String {
     let mut metrics = Metrics(String::new());
@@ -39,14 +38,8 @@ pub(super) fn metrics_of(
         "1 if this privileged action needs no authentication.",
     );
     metrics.head("gauge", name, help);
-    for what in Unprotected::ALL {
-        let labels = format!("{{what=\"{}\"}}", what.name());
-        metrics.sample(
-            name,
-            &labels,
-            u8::from(security.unprotected.contains(&what)),
-        );
-    }
+    let is_open = warnings::of_member_port(&site.peers).is_some();
+    metrics.sample(name, "{what=\"membership\"}", u8::from(is_open));
     process(site, &mut metrics);
     upkeep::put(&mut metrics);
     upkeep::put_damage(&mut metrics);
@@ -122,12 +115,21 @@ fn process(site: &Site, metrics: &mut Metrics) {
         .lifecycle()
         .with_view(|view| view.verdicts().clone());
     let verdicts = verdicts.unwrap_or_default();
+    let (peers, members) = (&site.peers, site.peers.members());
+    let is_reached = |id: &_| *id == peers.own_id() || peers.is_connected(*id);
+    let voters_reached = members.voters().filter(is_reached).count() as u64;
     for (kind, name, help, value) in [
         (
             "gauge",
             "peers_reached",
             "Number of other members this member is connected to.",
             site.peers.reached() as u64,
+        ),
+        (
+            "gauge",
+            "voters_reached",
+            "Number of voters this member is connected to, including itself if it votes.",
+            voters_reached,
         ),
         (
             "gauge",

@@ -12,6 +12,7 @@ use otterkeeper_node::raft::view::PeerView;
 use super::four_letter_words::{self, Facts, MoreFacts};
 use super::{Monitor, Server};
 use crate::api::settled_members;
+use crate::driver::shown_limit;
 use crate::os::open_files;
 
 impl Monitor {
@@ -87,7 +88,7 @@ impl Server {
         }
         facts.conf = self.conf.clone();
         let total = u32::try_from(self.node.connection_limit()).unwrap_or(u32::MAX);
-        facts.conf.connections = self.node.limits().connections_per_address.min(total);
+        facts.conf.connections = shown_limit(self.node.limits().connections_per_address.min(total));
         if word == "mntr" {
             more.files = (open_files::count(), open_files::limit());
             let changes = self.node.role_changes();

@@ -12,7 +12,7 @@ use crate::storage::snapshots::file::{Encoder, Reader};
 const PART_BYTES: u64 = 256 << 10;
 
 /// The backup of this state.
-pub(crate) fn encode(meta: &SnapshotMeta, machine: &Machine) -> impl Iterator<Item = Vec<u8>> {
+pub fn encode(meta: &SnapshotMeta, machine: &Machine) -> impl Iterator<Item = Vec<u8>> {
     let mut encoder = Encoder::new(meta.clone());
     machine
         .parts(PART_BYTES)

@@ -285,11 +285,11 @@ fn config_writers(list: Option<Vec<Acl>>) -> String {
 fn administrators(server: &Setup, config_acl: Option<Vec<Acl>>) -> String {
     let writers = config_writers(config_acl);
     let security = &server.security;
-    let is_guarded = security.admin_token.is_some()
-        || !security.admin_certificates.is_empty()
-        || security.admin_listen.is_some();
     let ways = [
-        (!is_guarded, "anyone who can reach the HTTP API"),
+        (
+            !security.guards_administration(),
+            "anyone on the members' machines",
+        ),
         (security.admin_token.is_some(), "holders of --admin-token"),
         (
             !security.admin_certificates.is_empty(),

@@ -125,6 +125,8 @@ impl Review {
         if let Some(service) = &service {
             service.adopt(&mut settings, given)?;
         }
+        // Otherwise, every user of this machine would administer, which ZooKeeper never allowed.
+        let has_new_token = self.saves() && settings.generate_admin_token()?;
         let launch = Launch::new(settings, cfg, follower)?;
         let mut settings = launch.settings;
         let (server, mut predecessor) = (&launch.server, launch.server.predecessor.clone());
@@ -190,8 +192,12 @@ impl Review {
             }
             let path = path.display();
             // Saving has put the random token where administrators can read it.
-            if let Some(note) = notes.iter_mut().find(|it| it.ends_with(NO_ADMINISTRATOR)) {
-                *note = format!("administrators must pass --admin-token @{path}.admin-token");
+            let before = notes.len();
+            notes.retain(|note| !note.ends_with(NO_ADMINISTRATOR));
+            if has_new_token || notes.len() < before {
+                notes.push(format!(
+                    "administrators must pass --admin-token @{path}.admin-token"
+                ));
             }
         }
         lines.extend(units.lines);

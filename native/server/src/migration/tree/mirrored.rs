@@ -55,6 +55,17 @@ impl Tree {
         self.add_missing(path::MIRROR, List::Open);
     }
 
+    /// Notes in the mark that ZooKeeper demands a login. See [`Machine::mirrors_login`].
+    pub(crate) fn mark_login(&mut self) {
+        self.add_mark();
+        if let Some(mark) = self.znodes.get_mut(path::MIRROR)
+            && mark.stat.aversion == 0
+        {
+            mark.stat.aversion = 1;
+            self.touch(path::MIRROR);
+        }
+    }
+
     /// Removes the znode that marks a mirror. The Stat of its parent is that of ZooKeeper again.
     pub(crate) fn remove_mark(&mut self) {
         if self.znodes.remove(path::MIRROR).is_some()

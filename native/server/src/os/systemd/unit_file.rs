@@ -117,6 +117,11 @@ impl UnitFile {
         })
     }
 
+    /// The last value of a key, which overrides earlier ones.
+    pub(crate) fn value(&self, key: &str) -> Option<&str> {
+        self.values(key).pop()
+    }
+
     /// The values of a list, which an empty one resets.
     fn values(&self, key: &str) -> Vec<&str> {
         let pairs = self.text.lines().filter_map(|line| line.split_once('='));

@@ -7,7 +7,7 @@ use std::path::Path;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{
-    Cluster, Founder, Greeting, Import, Logins, Origin, Position, Process, Report, Uid,
+    Cluster, Demands, Founder, Greeting, Import, Logins, Origin, Position, Process, Report, Uid,
 };
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
@@ -102,6 +102,11 @@ fn largest_hello() -> Hello {
         cluster_id: Some(uid),
         promise: Span(u64::MAX),
         logins: Some(Logins::default()),
+        demands: Some(Demands {
+            login_schemes: ["digest", "sasl", "x509", "ip"].map(String::from).into(),
+            ..Demands::default()
+        }),
+        has_served: false,
         supports: u32::MAX,
         joins: false,
         report: Some(Report::Data {

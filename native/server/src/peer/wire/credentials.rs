@@ -12,7 +12,7 @@ use super::handshake::{Hello, SecretProof, VERSION};
 use crate::net::stream::{Binding, Proof};
 use crate::peer::Peers;
 use crate::security::Secret;
-use otterkeeper_node::lifecycle::Refusal;
+use otterkeeper_node::lifecycle::{Lifecycle, Refusal};
 
 /// The header in which the end that answers a connection sends its random text.
 pub(crate) const NONCE: &str = "x-otterkeeper-nonce";
@@ -118,6 +118,9 @@ impl Peers {
         if self.lifecycle().is_stopping() {
             return refuse("the server is stopping");
         }
+        self.lifecycle()
+            .look(Lifecycle::check_takes_peers)
+            .map_err(Refusal::temporary)?;
         let mut secrets = security
             .member_secret
             .iter()

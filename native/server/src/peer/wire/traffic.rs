@@ -65,18 +65,24 @@ impl Traffic {
         self.round_trips.get().into_iter().flatten().min()
     }
 
-    /// By how much the latest pings were later than the fastest. `None` until one is answered.
+    /// By how much the latest pings were later than the fastest. `None` until one is answered, and
+    /// while the link is down: that gap counts only if the same process returns.
     fn take_delay(&self, is_up: bool) -> Option<Duration> {
-        let ended = self.longest_wait.take();
-        let since = if is_up {
-            self.awaited_since.get()
-        } else {
-            // That ping is lost with its connection.
-            self.awaited_since.set(None);
-            self.heard()
-        };
+        if !is_up {
+            self.awaited_since.update(|since| since.or(self.heard()));
+            return None;
+        }
+        let since = self.awaited_since.get();
         let waiting = since.map_or(Duration::ZERO, |since| since.elapsed());
-        Some(ended.max(waiting).saturating_sub(self.min_round_trip()?))
+        let longest = self.longest_wait.take().max(waiting);
+        Some(longest.saturating_sub(self.min_round_trip()?))
+    }
+
+    /// The peer has restarted, so its silence was no fault of the link.
+    pub(in crate::peer) fn forget_wait(&self) {
+        self.hear();
+        self.awaited_since.set(None);
+        self.longest_wait.take();
     }
 
     pub(in crate::peer) fn hear(&self) {

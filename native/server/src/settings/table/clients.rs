@@ -5,6 +5,7 @@ use core::time::Duration;
 use otterkeeper_node::config::MAX_REQUEST_BYTES;
 
 use super::{DAY_MS, MAX_U32};
+use crate::driver::NO_LIMIT;
 use crate::settings::setting::{Preset, Setting, Value};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -29,23 +30,23 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "connections",
         placeholder: "NUMBER",
         default: Preset::Is("20000"),
-        purpose: "Maximum number of concurrent client connections.",
+        purpose: "Maximum number of concurrent client connections, or 0 for no limit.",
         caution: "Connections over the limit are closed immediately. Each connection needs a file \
                   descriptor. The same limit applies separately to HTTP requests in progress.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
-            server.node.connections = number as u32
+            server.node.connections = limit(number)
         }),
     },
     Setting {
         name: "connections-per-address",
         placeholder: "NUMBER",
         default: Preset::Is("10000"),
-        purpose: "Maximum number of client connections per IP address, like ZooKeeper's \
-                  maxClientCnxns.",
+        purpose: "Maximum number of client connections per IP address, or 0 for no limit, like \
+                  ZooKeeper's maxClientCnxns.",
         caution: "Connections over the limit are closed immediately. Clients behind the same NAT \
                   share an address. The same limit applies separately to HTTP requests in progress.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
-            server.limits.connections_per_address = number as u32
+            server.limits.connections_per_address = limit(number)
         }),
     },
     Setting {
@@ -95,12 +96,12 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "requests-per-connection",
         placeholder: "NUMBER",
         default: Preset::Is("10000"),
-        purpose: "Maximum number of outstanding requests per connection. A connection that \
-                  exceeds it is closed.",
+        purpose: "Maximum number of outstanding requests per connection, or 0 for no limit. A \
+                  connection that exceeds it is closed.",
         caution: "The server stops reading from a connection at 1000 outstanding requests, so \
                   only a lower limit has any effect.",
         value: Value::Number(&(0..=MAX_U32), |server, number| {
-            server.node.requests_per_connection = number as u32;
+            server.node.requests_per_connection = limit(number);
         }),
     },
     Setting {
@@ -128,3 +129,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         }),
     },
 ];
+
+/// As in ZooKeeper, 0 means no limit.
+const fn limit(number: u64) -> u32 {
+    if number == 0 { NO_LIMIT } else { number as u32 }
+}

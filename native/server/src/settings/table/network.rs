@@ -166,7 +166,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "ID",
         default: Preset::Off,
         purpose: "ID of the only cluster that this server may belong to. With it, an empty server \
-                  never founds a cluster. `otterkeeper cluster add` prints the ID.",
+                  never founds a cluster. Each server logs the ID when it joins.",
         caution: "A restore, a recovery or an import creates a cluster with a new ID, so the \
                   setting must then be changed on every server.",
         value: Value::Text(|server, text| {

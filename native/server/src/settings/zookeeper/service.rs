@@ -144,6 +144,11 @@ impl Service {
         {
             fs::remove_file(&marker).with_context(|| cannot(&marker))?;
         }
+        // These settings are new, and so is their cluster.
+        let memory = self.settings.with_added_extension("cluster");
+        if memory.exists() {
+            fs::remove_file(&memory).with_context(|| cannot(&memory))?;
+        }
         written.into_iter().try_for_each(AtomicFile::keep)?;
 
         let mut lines = vec![self.next_steps(member.as_deref())];

@@ -71,20 +71,15 @@ pub(super) struct ById {
 pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
     at_leader(&args.operator, async |leader| {
         let done = args.add(leader).await?;
-        advise_on_cluster_id(leader).await;
+        warn_of_founding_risk(leader).await;
         Ok(done)
     })
 }
 
-/// A cluster that has outgrown a peer list needs its ID in the settings.
-async fn advise_on_cluster_id(leader: &Leader<'_>) {
+/// A cluster that has outgrown a peer list needs its ID in the settings, unless its members can
+/// remember it.
+async fn warn_of_founding_risk(leader: &Leader<'_>) {
     let answers = leader.survey().await;
-    if let Some(id) = statuses(&answers).find_map(|(_, status)| status.cluster.as_ref()) {
-        errln!(
-            "So that a lost disk never founds a second cluster, give every member this setting:"
-        );
-        errln!("cluster-id = \"{id}\"");
-    }
     let warnings = statuses(&answers).flat_map(|(_, it)| &it.warnings);
     for warning in warnings.filter(|it| it.kind == Warning::COULD_FOUND_RIVAL) {
         errln!("warning: {}", warning.message);

@@ -93,7 +93,14 @@ fn reason(cluster: &Cluster, old: Leadership, new: Leadership) -> (bool, &'stati
         (Some(Reason::LeadershipTransferred), _) => (true, "handed over"),
         (Some(Reason::NoQuorum), _) => (false, "heard nothing from a majority"),
         (_, None) => (false, "became unreachable"),
-        (_, Some(report)) if has_restarted(report.uptime_ms) => (false, "restarted"),
+        // A winner that has restarted since no longer knows whether it was asked to lead.
+        (_, Some(report)) if has_restarted(report.uptime_ms) => {
+            let winner = cluster.report(new.leader);
+            (
+                winner.is_some_and(|winner| winner.uptime_ms < new.age_ms),
+                "restarted",
+            )
+        }
         _ => (false, "was silent for an election timeout"),
     }
 }

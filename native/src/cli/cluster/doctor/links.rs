@@ -2,6 +2,7 @@
 
 use otterkeeper_api::cluster::{Cluster, ClusterMember, readable};
 use otterkeeper_api::names::{MemberRole, State};
+use otterkeeper_api::status::Warning;
 
 use super::{Finding, Level};
 use crate::cli::cluster::admin::survey::{Answers, statuses};
@@ -22,6 +23,11 @@ pub(super) fn broken(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
                 status.state == State::Running && !status.is_in("old-copy")
             })
     };
+    let has_failed_lookup = |id| {
+        let own = statuses(answers).filter(|(_, status)| status.id == Some(id));
+        own.flat_map(|(_, status)| &status.warnings)
+            .any(|warning| warning.kind == Warning::FAILED_LOOKUP)
+    };
     let members = Vec::from_iter(cluster.members.iter().filter(should_be_linked));
     let mut findings = Vec::new();
     for (position, one) in members.iter().enumerate() {
@@ -39,10 +45,15 @@ pub(super) fn broken(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
             let silence = silence.map_or("since they started".into(), |ms| {
                 format!("for {}", readable(ms))
             });
+            let advice = if [one.id, other.id].into_iter().any(has_failed_lookup) {
+                "a name cannot be looked up".to_owned()
+            } else {
+                let (from, to) = (&one.address, &other.address);
+                format!("check the network and the firewalls between {from} and {to}")
+            };
             let text = format!(
-                "members {} and {} have had no connection {silence}: check the network and the \
-                 firewalls between {} and {}",
-                one.id, other.id, one.address, other.address
+                "members {} and {} have had no connection {silence}: {advice}",
+                one.id, other.id
             );
             findings.push((Level::Warning, text));
         }

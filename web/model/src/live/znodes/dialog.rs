@@ -60,7 +60,7 @@ impl Dialog {
                 let [count, bytes] = typed.each_ref().map(limit);
                 return Some(chosen.quota.set(&chosen.path, count?, bytes?));
             }
-            Self::Create { path, mode } => command::create(path.clone(), "", *mode),
+            Self::Create { path, mode } => command::create(path.clone(), "", *mode).inheriting(),
             Self::Acl { entries, version } => {
                 let entry = |(who, perms): &(String, u32)| {
                     let (scheme, id) = who.split_once(':').unwrap_or((who, ""));

@@ -102,7 +102,7 @@ impl Quota {
         let mut parents = Vec::new();
         let mut at = path::parent(&place);
         while at != path::QUOTA {
-            let make = create(at.to_owned(), "", CreateMode::Persistent);
+            let make = create(at.to_owned(), "", CreateMode::Persistent).inheriting();
             // Those that exist stay as they are.
             parents.push(Request::Write(make));
             at = path::parent(at);
@@ -110,8 +110,8 @@ impl Quota {
         parents.reverse();
         let used = Usage::default().to_string();
         let make = vec![
-            create(place, &text, CreateMode::Persistent),
-            create(stats_path(subtree), &used, CreateMode::Persistent),
+            create(place, &text, CreateMode::Persistent).inheriting(),
+            create(stats_path(subtree), &used, CreateMode::Persistent).inheriting(),
         ];
         parents.push(Request::Multi(make));
         parents

@@ -114,29 +114,35 @@ fn deleting_most_of_the_tree_causes_a_snapshot() {
 }
 
 #[test]
-fn a_corrupt_state_replaces_no_file_and_stops_no_write() {
+fn a_corrupt_state_replaces_no_file_and_serves_nobody() {
     let mut trio = large();
-    trio.nodes[LEADER].replica.machine.tree.corrupt("/7");
     let files = |node: &Node| (node.view().snapshot().cloned(), node.view().first_index());
-    let (before, replies) = (files(&trio.nodes[LEADER]), trio.replies);
-    trio.tell(
-        LEADER,
-        NodeInput::MemoryBudget {
-            tree_bytes: u64::MAX,
-            log_bytes: 400_000,
-        },
-    );
+    trio.set(10);
+    trio.pass(20);
+    let before = files(&trio.nodes[FAR]);
+    trio.nodes[FAR].corrupt("/7");
+    trio.tell(FAR, NodeInput::admin(1, Admin::TakeSnapshot));
+    let replies = trio.replies;
     for _ in 0..100 {
-        trio.set(10_000);
+        trio.set(10);
         trio.pass(20);
     }
-    assert_eq!(files(&trio.nodes[LEADER]), before);
+    assert_eq!(files(&trio.nodes[FAR]), before);
     assert_eq!(trio.replies, replies + 100);
-    let mismatches = trio
-        .nodes
-        .iter()
-        .map(|it| it.view().snapshot_health().mismatch.is_some());
-    assert_eq!(Vec::from_iter(mismatches), [true, false, false]);
+    let outages = trio.nodes.iter().map(|node| node.view().outage());
+    assert_eq!(
+        Vec::from_iter(outages),
+        [None, None, Some(Outage::CorruptMemory)]
+    );
+    assert!(trio.nodes[FAR].view().should_reload());
+
+    let damage = Damage {
+        data: true,
+        ..Damage::default()
+    };
+    trio.tell(FAR, NodeInput::Damage(damage));
+    trio.pass(20);
+    assert!(!trio.nodes[FAR].view().should_reload());
 }
 
 #[test]

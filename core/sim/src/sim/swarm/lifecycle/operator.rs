@@ -18,6 +18,8 @@ const LOOK_EVERY: Span = Span::from_ms(200);
 /// The time that the operator has once the chaos is over, and when a copy is slow.
 const LIMIT: Span = Span::from_ms(90_000);
 const LONG_COPY_LIMIT: Span = Span::from_ms(400_000);
+/// The longest that a restored cluster waits by itself.
+const LOCK_WAIT: Span = Span::from_ms(54_000);
 
 pub(super) fn mirror() -> Intent {
     Intent::Mirror(BTreeSet::from(["zookeeper:2888".into()]))
@@ -50,7 +52,11 @@ impl World {
         } else {
             LIMIT
         };
-        let until = self.now.max(self.chaos_until) + limit;
+        let until = self
+            .now
+            .max(self.chaos_until)
+            .max(self.locks_end_at + LOCK_WAIT)
+            + limit;
         while !is_done(self) {
             if self.now > until {
                 return self.give_up();

@@ -159,6 +159,10 @@ impl World {
                 format!("a new cluster is at level {level}, below what all founders support");
             self.breach(Property::FeatureLevelSupported, text);
         }
+        if self.now < self.locks_end_at {
+            let text = format!("server {id} serves while locks of the lost cluster may be held");
+            self.breach(Property::OneHolder, text);
+        }
         if *self.main.get_or_insert(cluster) == cluster {
             self.check_has_zookeepers_data(id);
         } else if self.may_split.is_none() {

@@ -6,7 +6,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use otterkeeper_node::lifecycle::{
-    Greeting, Input, Intent, Lifecycle, Logins, Output, Process, Record, Settings, Status, Uid,
+    ClusterMemory, Demands, Greeting, Input, Intent, Lifecycle, Logins, Output, PeerTrust, Process,
+    Record, Settings, Status, Uid,
 };
 
 use super::probes::Probe;
@@ -33,7 +34,10 @@ pub(super) struct Server {
     pub(super) command: Intent,
     pub(super) listed: Vec<NodeId>,
     pub(super) cluster_id: Option<Uid>,
+    pub(super) memory: Option<ClusterMemory>,
     pub(super) logins: Logins,
+    pub(super) peer_trust: PeerTrust,
+    pub(super) demands: Demands,
     pub(super) record: Option<Record>,
     /// Its disk while no node runs.
     pub(super) disk: Disk,
@@ -69,7 +73,10 @@ impl Server {
             command: Intent::Serve,
             listed: Vec::new(),
             cluster_id: None,
+            memory: None,
             logins: Logins::default(),
+            peer_trust: PeerTrust::Open,
+            demands: Demands::default(),
             record: None,
             disk: Disk::new(FAST_DISK),
             is_old_copy: false,
@@ -129,6 +136,7 @@ impl World {
             joins: !server.listed.contains(&id),
             is_learner: self.wanted.get(&id) == Some(&MemberRole::Learner),
             cluster_id: server.cluster_id,
+            memory: server.memory.clone(),
             logins: server.logins,
             discovery: Span::from_ms(1_000),
             auto_join: self.auto_join.then_some(Span::from_ms(3_000)),
@@ -136,7 +144,12 @@ impl World {
             zookeeper: self.zookeeper.as_ref().and_then(|it| it.files_of(id)),
             planted: self.flaw,
             // `auto-join` needs it, and the other runs cover clusters without it.
-            authenticates_peers: self.auto_join,
+            peer_trust: if self.auto_join {
+                PeerTrust::Authenticated
+            } else {
+                server.peer_trust
+            },
+            demands: server.demands.clone(),
             ..Settings::offline(id)
         };
         let record = server.record.clone();
@@ -304,6 +317,7 @@ impl World {
         };
         let (meta, state) = data
             .at_level(level)
+            .waiting_for_locks(matches!(run.intent, Intent::Restore | Intent::Recover))
             .found_with(self.flaw, own, secret, self.now);
         let parts = state.parts(u64::MAX).map(|(part, _)| part).collect();
         let disk = &mut self.server_mut(id).disk;

@@ -1,12 +1,14 @@
 //! How a cluster comes to be, and what happens to it afterwards.
 
 mod changes;
+mod defects;
+mod disasters;
 mod returns;
 mod short;
+mod strangers;
 
 use alloc::format;
 use alloc::vec::Vec;
-use core::mem;
 
 use otterkeeper_node::lifecycle::{Input, Intent, TakeOverRequest};
 
@@ -40,7 +42,7 @@ impl World {
         for _ in 0..EPISODES {
             let (voters, has_room) = (self.voters().len(), self.wanted.len() < SERVERS.len());
             self.main_sim()?.pass_lock();
-            match self.rng.below(14) {
+            match self.rng.below(19) {
                 _ if self.wanted.len() == 1 && self.auto_join => self.put_back_sole_voter()?,
                 _ if voters < 3 && has_room => self.grow(2)?,
                 0 | 1 if has_room => self.grow(1)?,
@@ -53,6 +55,11 @@ impl World {
                 8 if voters == 3 => self.switch_on_retired()?,
                 9 => self.replace_beside_laggard()?,
                 10 if voters >= 3 => self.set_clock_ahead()?,
+                11 if voters >= 3 => self.lose_directory()?,
+                12 => self.corrupt_memory()?,
+                13 if voters == 3 => self.return_superseded()?,
+                14 if !self.auto_join => self.pose_as_member()?,
+                15 if has_room => self.offer_weaker_server()?,
                 _ => self.lose_disks()?,
             }
             self.settle()?;
@@ -385,33 +392,6 @@ impl World {
         let views = self.wanted.keys().filter_map(|id| self.view(*id));
         let frozen = views.max_by_key(|it| it.applied()).map(|it| it.frozen());
         self.backup = frozen.map(|(meta, state)| Inheritance::new(state, meta.last, meta.stamp));
-    }
-
-    fn disaster(&mut self) -> Flow {
-        let (intent, name) = self.pick(&[
-            (Intent::Restore, "restored"),
-            (Intent::Recover, "recovered"),
-        ]);
-        self.name(name);
-        self.back_up();
-        // The lock changes hands meanwhile, so the backup lacks the newest token.
-        self.pass(Span::from_ms(1_000))?;
-        let survivors = self.main_sim()?.take_survivors();
-        let home = self.pick(&self.voters());
-        self.kill(home);
-        for id in SERVERS
-            .into_iter()
-            .filter(|id| *id != home || intent == Intent::Restore)
-        {
-            self.wipe(id);
-        }
-        self.zookeeper.iter_mut().for_each(|it| it.files.clear());
-        self.renew_lists();
-        self.risk_chaos();
-        let all = mem::replace(&mut self.wanted, [(home, MemberRole::Voter)].into());
-        self.fill_directory(home, &intent)?;
-        (self.wanted, self.survivors) = (all, Some(survivors));
-        Ok(())
     }
 }
 

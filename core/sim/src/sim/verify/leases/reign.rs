@@ -4,6 +4,8 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::vec::Vec;
 
+use otterkeeper_node::internal::LOCK_WAIT_SESSION;
+
 use super::{Checked, timeout_of};
 use crate::base::id::{Index, NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -244,7 +246,8 @@ impl Reign {
         let is_current = view.machine().session(session).map(|it| it.epoch) == Some(idle.epoch);
         let renewed = self.renewed.get(&session).copied().unwrap_or_default();
         let silence = now.since(renewed.max(self.since));
-        if is_current && silence < lifetime(view, session) {
+        // No client has that session, and a life checks the length of its wait.
+        if is_current && session != LOCK_WAIT_SESSION && silence < lifetime(view, session) {
             return Err(format!(
                 "proposed the expiry of session {session} only {} ms after its renewal or the \
                  election, instead of {} ms",

@@ -6,6 +6,7 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
+use otterkeeper_node::node::Outage;
 use otterkeeper_node::request::Request;
 use serde::Deserialize;
 
@@ -16,6 +17,7 @@ use crate::api::http::guard::Clearance;
 use crate::api::http::input::{Caller, Params, flag};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
+use crate::driver::NodeHandle;
 use crate::maintenance::backup::file::encode;
 use crate::telemetry::damage::Damage;
 
@@ -35,22 +37,10 @@ pub(in crate::api::http) async fn backup(
     Params(BackupQuery { old }): Params<BackupQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
-    if Damage::Memory.is_open() {
-        let why = "its data does not match its digest: take the backup from another member";
-        return Err(Refusal::unavailable(why));
-    }
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
     let (meta, machine) = on_node(&site, async move |_, node| {
-        // A session writes to the log, and on a failing disk that would end the last good copy.
-        let spares_disk = Damage::is_repairing() && node.with_view(|view| view.has_every_write());
-        if !old && !spares_disk {
-            // After this, the server has everything that was acknowledged before the request.
-            let mut visit = Visit::open(node.clone(), caller).await?;
-            let path = "/".to_owned();
-            visit.call(Request::Sync { path }).await?;
-            visit.end().await;
-        }
+        catch_up(&node, caller, old).await?;
         let (meta, machine) = node.with_view(|view| view.frozen());
         clearance.covers(&machine)?;
         Ok((meta, machine))
@@ -60,4 +50,23 @@ pub(in crate::api::http) async fn backup(
         slot.answer(move |out| encode(&meta, &machine).try_for_each(|piece| out.send(piece)));
     let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
     Ok((kind, body).into_response())
+}
+
+/// Makes sure that this member's state is sound and, unless an `old` one will do, that it has every
+/// write that was acknowledged before the call.
+pub(super) async fn catch_up(node: &NodeHandle, caller: Caller, old: bool) -> Result<(), Refusal> {
+    if node.with_view(|view| view.outage()) == Some(Outage::CorruptMemory) {
+        let why = "its data does not match its digest: use another member";
+        return Err(Refusal::unavailable(why));
+    }
+    // A session writes to the log, and on a failing disk that would end the last good copy.
+    let is_failing = Damage::is_repairing() || Damage::Directory.is_open();
+    if old || is_failing && node.with_view(|view| view.has_every_write()) {
+        return Ok(());
+    }
+    let mut visit = Visit::open(node.clone(), caller).await?;
+    let path = "/".to_owned();
+    visit.call(Request::Sync { path }).await?;
+    visit.end().await;
+    Ok(())
 }

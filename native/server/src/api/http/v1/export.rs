@@ -12,21 +12,29 @@ use otterkeeper_api::znodes::ExportQuery;
 use otterkeeper_node::request::Error;
 use tokio::task::spawn_blocking;
 
+use super::backup::catch_up;
 use super::streaming_body::Slot;
 use crate::api::http::arrival::Arrival;
 use crate::api::http::input::{Caller, Params, check_path};
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{SiteHandle, running};
+use crate::api::http::site::{SiteHandle, on_node, running};
 use crate::storage::export_format::writer::Frozen;
 
 pub(in crate::api::http) async fn export(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
-    Params(ExportQuery { path }): Params<ExportQuery>,
+    Params(ExportQuery { path, old }): Params<ExportQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     check_path(&path)?;
     let slot = Slot::take_for_export()?;
+    let caller = Caller::new(&site, &arrival, &headers)?;
+    on_node(&site, async move |_, node| {
+        // A mirror has no sessions, and is only as fresh as its feed.
+        let is_mirror = node.with_view(|view| view.machine().is_mirror());
+        catch_up(&node, caller, old || is_mirror).await
+    })
+    .await?;
     let frozen = freeze(site, &arrival, path, &headers).await?;
     let checked = spawn_blocking(move || frozen.check().map(|()| frozen)).await;
     let frozen = checked

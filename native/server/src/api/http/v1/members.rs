@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use axum::Json;
-use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::extract::{Extension, Path, State};
+use axum::http::{HeaderMap, StatusCode};
 use bytes::Bytes;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
@@ -20,6 +20,8 @@ use otterkeeper_node::request::Error;
 use tokio::time::{Instant, sleep};
 
 use crate::api::cluster_report::member_role_name;
+use crate::api::http::arrival::Arrival;
+use crate::api::http::guard::{Clearance, may_see_everything};
 use crate::api::http::input::{Params, from_json};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, running, while_caller_waits};
@@ -131,6 +133,8 @@ pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Me
 pub(in crate::api::http) async fn put(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<api::Member>, Refusal> {
     let NewMember {
@@ -143,8 +147,10 @@ pub(in crate::api::http) async fn put(
     } else {
         MemberRole::Voter
     };
+    let clearance = may_see_everything(&state.0, &arrival, &headers).await;
     while_caller_waits(&state.0, async move |site, node| {
-        let (member, share) = new_member(&site, &node, NodeId::of_server(id), &url, role).await?;
+        let id = NodeId::of_server(id);
+        let (member, share) = new_member(&site, &node, (id, &url), role, clearance).await?;
         set_member(&site, &node, member, share, force).await
     })
     .await?;
@@ -170,9 +176,12 @@ pub(in crate::api::http) async fn promote(
 pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
 ) -> Result<Json<api::Member>, Refusal> {
+    let clearance = may_see_everything(&state.0, &arrival, &headers).await;
     while_caller_waits(&state.0, move |site, node| {
-        replace_member(site, node, NodeId::of_server(id))
+        replace_member(site, node, NodeId::of_server(id), clearance)
     })
     .await?;
     show(state, Path(id)).await
@@ -236,14 +245,45 @@ async fn set_member(
     changed.map_err(Refusal::of_change)
 }
 
-async fn replace_member(site: Rc<Site>, node: NodeHandle, id: NodeId) -> Result<(), Refusal> {
+async fn replace_member(
+    site: Rc<Site>,
+    node: NodeHandle,
+    id: NodeId,
+    clearance: Result<Clearance, Refusal>,
+) -> Result<(), Refusal> {
     let old = node.with_view(|view| view.machine().members().wanted().member(id).cloned());
     let old = old.ok_or_else(|| Refusal::no_member(id))?;
     let new = membership::successor_of(&site.peers, &old).await;
-    let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
+    let new = new.map_err(Refusal::conflict)?;
+    if new.address != old.address {
+        may_hand_out_data(&site, id, &new.address, clearance)?;
+    }
+    let (joining, leaving) = (vec![new], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &node, id, request, false).await;
     changed.map_err(Refusal::of_change)
+}
+
+/// A new member gets all data, so the caller needs the clearance for a backup unless this server's
+/// settings list it.
+fn may_hand_out_data(
+    site: &Site,
+    id: NodeId,
+    address: &str,
+    clearance: Result<Clearance, Refusal>,
+) -> Result<(), Refusal> {
+    let is_listed = site
+        .peers
+        .lifecycle()
+        .look(|lifecycle, _| lifecycle.lists(id, address));
+    if is_listed || clearance.is_ok() {
+        return Ok(());
+    }
+    let why = format!(
+        "server {id} at {address} would get protected data, and is not in the leader's --peer \
+         list: give all servers an --admin-token and pass it, or add that server to their lists"
+    );
+    Err(Refusal::forbidden(why).admins_only())
 }
 
 async fn remove_member(
@@ -356,9 +396,9 @@ fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
 async fn new_member(
     site: &Site,
     node: &NodeHandle,
-    id: NodeId,
-    url: &str,
+    (id, url): (NodeId, &str),
     role: MemberRole,
+    clearance: Result<Clearance, Refusal>,
 ) -> Result<(Member, Option<u64>), Refusal> {
     if !id.is_valid() {
         let why = format!("a member ID can be at most {}", NodeId::MAX_SERVER_ID);
@@ -381,6 +421,7 @@ async fn new_member(
             None => Ok(()),
         }
     })?;
+    may_hand_out_data(site, id, &address, clearance)?;
     site.peers
         .lifecycle()
         .check_no_rival()

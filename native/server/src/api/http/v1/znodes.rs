@@ -264,7 +264,7 @@ fn create(path: &str, data: Bytes) -> Request {
     Request::Write(Op::Create {
         path: path.to_owned(),
         data: Some(data),
-        acl: vec![Acl::open()],
+        acl: Acl::inherited(),
         mode: CreateMode::Persistent,
         stat: true,
     })

@@ -9,6 +9,8 @@ use anyhow::{Context, ensure};
 use nix::unistd::User;
 
 use crate::os::atomic_file::AtomicFile;
+use crate::os::systemd::OUR_UNIT;
+use crate::os::systemd::unit_file::UnitFile;
 
 /// The unit's `PrivateTmp` and `ProtectHome` hide these.
 const HIDDEN: [&str; 5] = ["/tmp", "/var/tmp", "/home", "/root", "/run/user"];
@@ -32,7 +34,7 @@ impl Service {
         let Some((root, settings, unit)) = find(path) else {
             return Ok(None);
         };
-        let name = value(&unit, "User").unwrap_or("root");
+        let name = unit.value("User").unwrap_or("root");
         let user = User::from_name(name)?;
         Ok(Some(Self {
             state: root.join("var/lib/otterkeeper"),
@@ -142,9 +144,9 @@ impl Service {
     }
 }
 
-/// The root, the settings file and the text of a unit that names this file. A container or an
+/// The root, the settings file and the unit that names this file. A container or an
 /// unpacked archive may have a file at such a path, but no such unit.
-fn find(path: &Path) -> Option<(PathBuf, PathBuf, String)> {
+fn find(path: &Path) -> Option<(PathBuf, PathBuf, UnitFile)> {
     let real = |path: &Path| {
         let path = std::path::absolute(path).ok()?;
         Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
@@ -156,17 +158,9 @@ fn find(path: &Path) -> Option<(PathBuf, PathBuf, String)> {
         .flatten()
         .find_map(|it| {
             let root = it.ancestors().nth(3)?;
-            let unit = ["etc", "usr/lib"].into_iter().find_map(|folder| {
-                fs::read_to_string(root.join(folder).join("systemd/system/otterkeeper.service"))
-                    .ok()
-            })?;
-            let (_, flags) = value(&unit, "ExecStart")?.split_once("--config ")?;
+            let unit = UnitFile::read(root, OUR_UNIT)?;
+            let (_, flags) = unit.value("ExecStart")?.split_once("--config ")?;
             let settings = PathBuf::from(flags.split(' ').next()?);
             (real(&settings)? == real(path)?).then(|| (root.to_owned(), settings, unit))
         })
-}
-
-fn value<'a>(unit: &'a str, key: &str) -> Option<&'a str> {
-    unit.lines()
-        .find_map(|line| line.strip_prefix(key)?.strip_prefix('='))
 }

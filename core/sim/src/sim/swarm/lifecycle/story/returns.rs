@@ -104,7 +104,8 @@ impl World {
             } else {
                 self.wipe(id);
             }
-            self.server_mut(id).cluster_id = None;
+            let server = self.server_mut(id);
+            (server.cluster_id, server.memory) = (None, None);
         }
         // A greeting that is still on its way would rightly keep the new cluster from forming, and
         // the distant learner's link is too slow for a voter.

@@ -37,12 +37,19 @@ pub enum Episode {
     SoleVotersImage,
     Disaster,
     WrongClock,
+    LostDirectory,
+    CorruptMemory,
+    /// Members return after `recover` has replaced their cluster.
+    Superseded,
+    Stranger,
+    WeakerServer,
 }
 
 impl World {
     pub(in crate::sim::swarm::lifecycle) fn live_through(&mut self, episode: Episode) -> Flow {
         // With `auto-join`, an empty server listens for two seconds, and members authenticate.
         self.auto_join |= matches!(episode, Episode::LostFounder(_) | Episode::SoleVotersImage);
+        self.auto_join &= !matches!(episode, Episode::Stranger);
         let founders = match episode {
             Episode::LostFounder(_) | Episode::SoleVotersImage => 1,
             Episode::ReplacementBesideLaggard => 5,
@@ -81,6 +88,11 @@ impl World {
             Episode::SoleVotersImage => self.put_back_sole_voter()?,
             Episode::Disaster => self.disaster()?,
             Episode::WrongClock => self.set_clock_ahead()?,
+            Episode::LostDirectory => self.lose_directory()?,
+            Episode::CorruptMemory => self.corrupt_memory()?,
+            Episode::Superseded => self.return_superseded()?,
+            Episode::Stranger => self.pose_as_member()?,
+            Episode::WeakerServer => self.offer_weaker_server()?,
         }
         self.settle()?;
         // Some harm shows only when the clients have come back.

@@ -33,9 +33,11 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft) {
         ("jute.maxbuffer", "request-bytes"),
         ("znode.container.checkIntervalMs", "container-check-ms"),
     ] {
-        // 0 and -1 mean no limit, or the default.
-        if let Some(number) = draft.take_number(key).filter(|(number, _)| 0 < *number) {
-            set_number(draft, setting, number);
+        match draft.take_number(key) {
+            Some((..=0, _)) if key == "maxClientCnxns" => draft.set(setting, 0),
+            // Elsewhere, 0 and -1 stand for the default.
+            Some((..=0, _)) | None => {}
+            Some(number) => set_number(draft, setting, number),
         }
     }
     let words = draft.take("4lw.commands.whitelist");

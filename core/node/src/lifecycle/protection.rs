@@ -1,0 +1,247 @@
+//! Keeps strangers out of a cluster, and servers that would weaken its protection.
+// See docs/design-rules.md#protection.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use super::Lifecycle;
+use super::greeting::Greeting;
+use super::settings::Settings;
+use crate::base::id::{Index, NodeId};
+use crate::config::Flaw;
+use crate::node::View;
+
+const SET_SECRET: &str = "set the same --member-secret, or --member-ca, on every server";
+
+/// Who can claim to be another server.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum PeerTrust {
+    /// Only those with the members' secret or certificate.
+    Authenticated,
+    /// Whoever reaches the port, which is intended: it is on loopback, it is as open as the
+    /// ZooKeeper port that it replaces, or the operator allows it.
+    #[default]
+    Open,
+    /// Any machine on the network, which nobody has asked for.
+    Exposed,
+}
+
+/// What a server demands of its clients and administrators.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Demands {
+    /// The schemes of which a client must prove one. Empty if it needs no login.
+    pub login_schemes: Vec<String>,
+    pub tls: bool,
+    pub client_certificate: bool,
+    /// Whether administrators need a token or a certificate.
+    pub admin_credentials: bool,
+    /// Whether administration has a port of its own.
+    pub admin_port: bool,
+}
+
+impl Demands {
+    /// The settings in which `other` demands less.
+    fn lacking_in(&self, other: &Self) -> Vec<&'static str> {
+        let (ours, theirs) = (&self.login_schemes, &other.login_schemes);
+        let is_as_strict = !theirs.is_empty() && theirs.iter().all(|scheme| ours.contains(scheme));
+        [
+            ("--enforce-auth", !ours.is_empty() && !is_as_strict),
+            ("--tls-cert without --allow-plain", self.tls && !other.tls),
+            (
+                "--tls-client-auth",
+                self.client_certificate && !other.client_certificate,
+            ),
+            (
+                "--admin-token or --admin-cert",
+                self.admin_credentials && !other.admin_credentials,
+            ),
+            (
+                "--admin-listen",
+                self.admin_port && !other.admin_port && !other.admin_credentials,
+            ),
+        ]
+        .into_iter()
+        .filter_map(|(setting, is_lacking)| is_lacking.then_some(setting))
+        .collect()
+    }
+}
+
+impl Settings {
+    /// Checks that a server without a cluster may found or join one.
+    ///
+    /// # Errors
+    /// If any machine could then pose as one of its peers.
+    pub fn check_new_member(&self) -> Result<(), String> {
+        let wants_peers = self.listed.len() > 1 || self.joins || self.cluster_id.is_some();
+        if wants_peers && self.peer_trust == PeerTrust::Exposed {
+            return Err(format!(
+                "--listen is not a loopback address, so any machine could pose as a member and \
+                 read all data: {SET_SECRET}. Generate a secret with `openssl rand -hex 32`"
+            ));
+        }
+        Ok(())
+    }
+}
+
+impl Lifecycle {
+    /// Whether this server's settings or its log name another one.
+    #[must_use]
+    pub fn has_peers(&self, node: Option<View<'_>>) -> bool {
+        let own = self.settings.id;
+        let members = node.map_or(&[][..], |node| node.configuration().members());
+        self.settings.listed.len() > 1
+            || self.settings.joins
+            || members.iter().any(|member| member.id != own)
+    }
+
+    /// Checks that this server talks to other servers at all, even to greet them.
+    ///
+    /// # Errors
+    /// If it is a single server that cannot tell a peer from a stranger.
+    pub fn check_takes_peers(&self, node: Option<View<'_>>) -> Result<(), String> {
+        if self.settings.peer_trust == PeerTrust::Exposed && !self.has_peers(node) {
+            let own = self.settings.id;
+            return Err(format!(
+                "server {own} has no peers, because it cannot tell them from strangers: \
+                 {SET_SECRET}"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Refuses a peer that only its own word makes a member, unless that word can be trusted.
+    pub(super) fn refuse_stranger(&self, peer: &Greeting, node: View<'_>) -> Result<(), String> {
+        let history = self.record.history();
+        // A joiner's log does not name its peers yet.
+        let is_joining = history.is_some_and(|own| node.configuration_index() < own.joined_at);
+        let is_trusted = match self.settings.peer_trust {
+            PeerTrust::Authenticated => true,
+            PeerTrust::Open => self.has_peers(Some(node)),
+            PeerTrust::Exposed => self.has_planted_bug(Flaw::StrangerAdmitted),
+        };
+        let (from, own) = (peer.from, self.settings.id);
+        let is_listed = from != own && node.admits(from, peer.replica.number(), Index(0)).is_ok();
+        if is_trusted || is_joining || is_listed {
+            return Ok(());
+        }
+        Err(format!(
+            "member {own} does not list this server {from}, and cannot tell it from a stranger: \
+             {SET_SECRET}"
+        ))
+    }
+
+    /// Whether this server's settings list that one. Adding any other hands all data to a machine
+    /// of the caller's choice.
+    #[must_use]
+    pub fn lists(&self, id: NodeId, address: &str) -> bool {
+        let listed = self.settings.listed.get(&id);
+        listed.is_some_and(|listed| listed == address)
+    }
+
+    /// Checks that a server would be as safe a member as this one. Members always pass, so that
+    /// settings can be changed one member at a time.
+    pub(super) fn check_protection(
+        &self,
+        peer: &Greeting,
+        node: Option<View<'_>>,
+    ) -> Result<(), String> {
+        let (id, own) = (peer.from, self.settings.id);
+        let member = node.and_then(|node| node.configuration().member(id));
+        if member.is_some_and(|member| member.replica == peer.replica.number()) {
+            return Ok(());
+        }
+        if self.settings.peer_trust == PeerTrust::Exposed {
+            return Err(format!(
+                "member {own} adds no server, because it cannot tell one from a stranger: \
+                 {SET_SECRET}"
+            ));
+        }
+        let lacks_login = |peer: &Greeting| {
+            self.settings.logins.is_required && peer.logins.is_some_and(|its| !its.is_required)
+        };
+        let lacking = match &peer.demands {
+            Some(demands) => self.settings.demands.lacking_in(demands),
+            // The release reports only its login.
+            None => Vec::from_iter(lacks_login(peer).then_some("--enforce-auth")),
+        };
+        if lacking.is_empty() || self.has_planted_bug(Flaw::WeakerServerAdded) {
+            return Ok(());
+        }
+        Err(format!(
+            "server {id} demands less than member {own}, so it would weaken the cluster's \
+             protection: restart it with that member's {}",
+            lacking.join(", and its ")
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+
+    fn with_logins(schemes: &[&str]) -> Demands {
+        Demands {
+            login_schemes: schemes.iter().map(|scheme| (*scheme).into()).collect(),
+            ..Demands::default()
+        }
+    }
+
+    #[test]
+    fn a_login_is_weaker_if_it_accepts_another_scheme() {
+        let own = with_logins(&["sasl", "x509"]);
+        for (schemes, is_weaker) in [
+            (&[][..], true),
+            (&["sasl", "ip"], true),
+            (&["x509", "sasl"], false),
+            (&["sasl"], false),
+        ] {
+            let lacking = own.lacking_in(&with_logins(schemes));
+            assert_eq!(lacking == ["--enforce-auth"], is_weaker, "{schemes:?}");
+        }
+    }
+
+    #[test]
+    fn each_missing_demand_is_named_and_further_ones_do_no_harm() {
+        let all = Demands {
+            login_schemes: vec!["digest".into()],
+            tls: true,
+            client_certificate: true,
+            admin_credentials: true,
+            admin_port: true,
+        };
+        assert_eq!(all.lacking_in(&Demands::default()).len(), 5);
+        assert!(Demands::default().lacking_in(&all).is_empty());
+        let token_only = Demands {
+            admin_port: false,
+            ..all.clone()
+        };
+        assert!(all.lacking_in(&token_only).is_empty());
+    }
+
+    #[test]
+    fn an_exposed_server_founds_only_a_cluster_of_its_own() {
+        let alone = Settings {
+            listed: [(NodeId(1), "one:1".into())].into(),
+            peer_trust: PeerTrust::Exposed,
+            ..Settings::offline(NodeId(1))
+        };
+        assert_eq!(alone.check_new_member(), Ok(()));
+        let mut founder = alone.clone();
+        founder.listed.insert(NodeId(2), "two:1".into());
+        let joiner = Settings {
+            joins: true,
+            ..alone
+        };
+        for mut settings in [founder, joiner] {
+            assert!(settings.check_new_member().is_err());
+            settings.peer_trust = PeerTrust::Authenticated;
+            assert_eq!(settings.check_new_member(), Ok(()));
+        }
+    }
+}

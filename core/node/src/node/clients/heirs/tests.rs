@@ -1,0 +1,129 @@
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use crate::base::id::ConnId;
+use crate::node::NodeInput;
+use crate::node::tests::{Alone, Heard};
+use crate::request::{Acl, CreateMode, Error, Op, Request, Response};
+use crate::service::acl::{parse, text};
+
+const OPEN: &str = "world:anyone:cdrwa";
+const SHARED: &str = "world:anyone:cdr";
+
+/// An empty `acl` stands for none.
+fn create(path: &str, acl: &str) -> Op {
+    Op::Create {
+        path: path.into(),
+        data: None,
+        acl: parse(acl).unwrap_or_else(Acl::inherited),
+        mode: CreateMode::Persistent,
+        stat: false,
+    }
+}
+
+fn acl_of(alone: &Alone, path: &str) -> Option<String> {
+    let tree = alone.node().view().machine().tree();
+    Some(text(&tree.acl_of(tree.get(path)?)))
+}
+
+/// Sends all operations in one step, and returns their errors.
+fn pipeline(alone: &mut Alone, conn: ConnId, ops: Vec<Op>) -> Vec<Option<Error>> {
+    let input = |op| NodeInput::client(conn, 100, Request::Write(op));
+    alone.step(ops.into_iter().map(input).collect());
+    alone.pass(100);
+    assert_eq!(alone.node().view().pending_bytes(), 0);
+    let error = |heard| match heard {
+        Heard::Answer(_, _, reply) => reply.result.err(),
+        other => panic!("{other:?}"),
+    };
+    alone.heard.drain(..).map(error).collect()
+}
+
+#[test]
+fn a_pipelined_create_inherits_from_the_writes_before_it() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    let ops = vec![
+        create("/a", SHARED),
+        create("/a/b", ""),
+        create("/a/b/c", ""),
+    ];
+    assert_eq!(pipeline(&mut alone, conn, ops), [None; 3]);
+    assert_eq!(acl_of(&alone, "/a/b/c").unwrap(), SHARED);
+
+    let ops = vec![create("/set", ""), create("/again", "")];
+    assert_eq!(pipeline(&mut alone, conn, ops), [None; 2]);
+    let (path, acl, version) = ("/set".into(), parse(SHARED).unwrap(), -1);
+    let ops = vec![
+        create("/set/early", ""),
+        Op::SetAcl { path, acl, version },
+        create("/set/late", ""),
+        Op::delete("/again", -1),
+        create("/again", SHARED),
+        create("/again/child", ""),
+        create("/again/open", OPEN),
+    ];
+    assert_eq!(pipeline(&mut alone, conn, ops), [None; 7]);
+    let paths = ["/set/early", "/set/late", "/again/child", "/again/open"];
+    let acls = paths.map(|path| acl_of(&alone, path).unwrap());
+    assert_eq!(acls, [OPEN, SHARED, SHARED, OPEN]);
+}
+
+#[test]
+fn a_transaction_inherits_from_its_own_parents() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    let ops = vec![create("/a", SHARED), create("/a/b", ""), create("/c", "")];
+    alone.ask(conn, Request::Multi(ops)).unwrap();
+    let acls = ["/a/b", "/c"].map(|path| acl_of(&alone, path).unwrap());
+    assert_eq!(acls, [SHARED, OPEN]);
+}
+
+#[test]
+fn failures_are_those_of_any_create_unless_the_creator_is_locked_out() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    let ops = vec![
+        create("/missing/child", ""),
+        create("no path", ""),
+        create("/closed", "world:anyone:w"),
+        create("/closed/child", ""),
+        create("/drop", "world:anyone:c"),
+        create("/drop/open", OPEN),
+        create("/drop/open", ""),
+        create("/drop/child", ""),
+    ];
+    let errors = Vec::from_iter(pipeline(&mut alone, conn, ops).into_iter().flatten());
+    use Error::{BadArguments, InvalidAcl, NoAuth, NoNode, NodeExists};
+    assert_eq!(
+        errors,
+        [NoNode, BadArguments, NoAuth, NodeExists, InvalidAcl]
+    );
+}
+
+#[test]
+fn a_long_acl_is_not_multiplied_beyond_the_limit_of_a_request() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    let long = alloc::format!("{SHARED},sasl:{}:r", "x".repeat(100_000));
+    alone
+        .ask(conn, Request::Write(create("/a", &long)))
+        .unwrap();
+    let ops = (0..100).map(|number| create(&alloc::format!("/a/{number}"), ""));
+    let Ok(Response::Multi(results)) = alone.ask(conn, Request::Multi(ops.collect())) else {
+        panic!("a transaction has results");
+    };
+    assert!(results.contains(&Err(Error::InvalidAcl)));
+    assert!(alone.node().view().log_bytes() < 2_000_000);
+}
+
+#[test]
+fn zookeepers_protocol_inherits_nothing() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    alone.step(vec![NodeInput::ZooKeeperClient(conn)]);
+    let ops = vec![create("/a", SHARED), create("/a/b", "")];
+    assert_eq!(pipeline(&mut alone, conn, ops), [None; 2]);
+    assert_eq!(acl_of(&alone, "/a/b").unwrap(), OPEN);
+}
