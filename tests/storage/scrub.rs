@@ -132,7 +132,11 @@ fn a_member_without_its_directory_serves_nobody_but_gives_a_backup() {
         "{output}"
     );
     let backup = cluster.folder().join("backup");
-    cluster.command(0, &format!("backup {}", backup.display()));
+    let token = cluster.credentials().path("token");
+    cluster.command(
+        0,
+        &format!("backup {} --admin-token=@{token}", backup.display()),
+    );
     assert!(!cluster.data(0).exists());
 
     fs::rename(cluster.folder().join("gone"), cluster.data(0)).unwrap();

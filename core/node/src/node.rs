@@ -110,6 +110,8 @@ pub struct Node {
     applies_later: bool,
     /// The last entry that this member has announced as slow to apply.
     announced: Index,
+    /// Whether a test has called [`Node::corrupt`], so that a wrong digest is no bug.
+    is_sabotaged: bool,
 }
 
 impl Node {
@@ -216,6 +218,7 @@ impl Node {
             spare_path: String::new(),
             applies_later: false,
             announced: Index(0),
+            is_sabotaged: false,
             replica: Replica {
                 now,
                 raft,
@@ -265,6 +268,7 @@ impl Node {
     /// Changes a znode's data behind the digest's back, as bad memory would.
     #[doc(hidden)]
     pub fn corrupt(&mut self, path: &str) {
+        self.is_sabotaged = true;
         self.replica.machine.tree.corrupt(path);
     }
 

@@ -246,6 +246,7 @@ fn a_cluster_whose_logs_are_all_damaged_is_salvaged() {
     }
     let output = machines.follow("salvage-a-damaged-directory");
     assert!(output.contains("nothing is missing"), "{output}");
+    machines.wait_for_voters(&[1, 2, 3]);
     machines
         .operator
         .wait_for_output("otterkeeper get /kept", "precious");

@@ -93,6 +93,7 @@ fn shellcheck(what: &str) -> Result<()> {
         "deploy/zkServer.sh",
         "deploy/helm/otterkeeper/files/backup.sh",
         "deploy/helm/otterkeeper/files/bitnami.sh",
+        "deploy/helm/otterkeeper/files/check-founded.sh",
         "deploy/helm/otterkeeper/files/check-rollout.sh",
         "deploy/helm/otterkeeper/files/check-size.sh",
         "deploy/helm/otterkeeper/files/hook.sh",

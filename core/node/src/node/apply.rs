@@ -240,7 +240,9 @@ impl Node {
     fn publish(&mut self, index: Index, applied: Applied) {
         let replica = &mut self.replica;
         debug_assert!(
-            !is_digest_due(index, &replica.machine) || replica.machine.is_digest_right(),
+            self.is_sabotaged
+                || !is_digest_due(index, &replica.machine)
+                || replica.machine.is_digest_right(),
             "the digest of the state is not that of the state"
         );
         for (change, seen) in self.changes.drain(..).zip(1..) {

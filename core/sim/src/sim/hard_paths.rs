@@ -62,6 +62,7 @@ hard_paths! {
     watches_resumed_inside_a_transaction,
     creates_with_a_single_permission,
     deletes_with_a_single_permission,
+    protected_acls_inherited,
     writes_repeated_after_their_reply_was_dropped,
     sessions_resumed_just_before_expiry,
     reads_in_read_only_sessions,

@@ -39,7 +39,7 @@ pub(crate) fn parents(ops: &[Op], ids: &[Identity], tree: &Tree) -> Parents {
                 Some(_) => Parents::Known,
             });
         }
-        if ops.len() > 1 && matches!(op, Op::Create { .. }) {
+        if ops.len() > 1 && matches!(op, Op::Create { mode, .. } if !mode.is_sequential()) {
             created.insert(op.path());
         }
     }
@@ -74,7 +74,9 @@ pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: u
                 (*acl, is_refused) = (Acl::inherited_or_refused(), true);
             }
         }
+        // A sequential znode gets another path than the one that is named.
         if is_multi
+            && !matches!(op, Op::Create { mode, .. } if mode.is_sequential())
             && let Op::Create { path, acl, .. } | Op::SetAcl { path, acl, .. } = op
             && let Ok(list) = stored(acl, ids)
         {

@@ -1,5 +1,6 @@
 //! JSON frames in both directions, and refused texts.
 
+use alloc::vec;
 use bytes::Bytes;
 
 use super::*;

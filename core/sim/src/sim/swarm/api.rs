@@ -7,6 +7,7 @@
 
 mod check;
 mod client;
+mod inheritance;
 mod members;
 mod model;
 mod requests;

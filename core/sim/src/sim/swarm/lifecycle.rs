@@ -95,6 +95,8 @@ struct World {
     may_meet_late: bool,
     /// Until then, clients of a lost cluster may believe that they hold its locks.
     locks_end_at: Time,
+    /// Whether the operator knows that those locks are gone, and passes `--no-wait`.
+    skips_wait: bool,
     has_ballast: bool,
     has_slow_disk: bool,
     writes: BTreeMap<Uid, Writes>,
@@ -141,6 +143,7 @@ impl World {
             may_split: None,
             may_meet_late: false,
             locks_end_at: Time(0),
+            skips_wait: false,
             has_ballast: false,
             has_slow_disk: false,
             writes: BTreeMap::new(),

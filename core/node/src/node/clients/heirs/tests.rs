@@ -78,6 +78,11 @@ fn a_transaction_inherits_from_its_own_parents() {
     alone.ask(conn, Request::Multi(ops)).unwrap();
     let acls = ["/a/b", "/c"].map(|path| acl_of(&alone, path).unwrap());
     assert_eq!(acls, [SHARED, OPEN]);
+
+    let sibling = Op::create("/a", None, CreateMode::PersistentSequential);
+    let ops = vec![sibling, create("/a/late", "")];
+    alone.ask(conn, Request::Multi(ops)).unwrap();
+    assert_eq!(acl_of(&alone, "/a/late").unwrap(), SHARED);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 
+use super::inheritance;
 use super::members::{is_same_change, parse};
 use super::model::{Answer, Model};
 use super::tree::{Outcome, parent};
@@ -23,6 +24,8 @@ pub(super) struct Call {
     pub(super) request: NodeRequest,
     /// The latest zxid that any client had seen when it was sent.
     pub(super) after: Index,
+    /// The latest that its own client had seen.
+    pub(super) seen: Index,
 }
 
 /// The check of one connection that has a session.
@@ -140,6 +143,9 @@ impl Check {
                 Property::NoLostWrite
             };
             return broken(property, text);
+        }
+        if !self.is_read_only {
+            inheritance::check(model, call, zxid, hard_paths)?;
         }
         self.check_events(call)
     }
@@ -297,7 +303,10 @@ impl Check {
                 NodeRequest::Standard(Request::Reconfig(logged)),
                 NodeRequest::Standard(Request::Reconfig(sent)),
             ) => is_same_change(logged, sent),
-            _ => logged == request,
+            (NodeRequest::Standard(logged), NodeRequest::Standard(sent)) => {
+                inheritance::is_same_write(logged, sent)
+            }
+            _ => false,
         };
         let write = model.at(reply.zxid).write.as_ref().filter(|write| {
             (write.session, write.user) == (self.session, self.user) && is_same(&write.request)

@@ -6,6 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::check::{Call, Check, check_connect};
+use super::inheritance::omit_acls;
 use super::model::Model;
 use super::requests::Requests;
 use super::user::User;
@@ -130,7 +131,13 @@ impl Client {
             world.sim.guest_sends(connection.node, end);
             self.lose_connection(world);
         } else if is_ready {
-            let request = self.draw_request(world);
+            let mut request = self.draw_request(world);
+            if let NodeRequest::Standard(request) = &mut request
+                && self.library == Library::Native
+                && world.rng.chance(500)
+            {
+                omit_acls(request);
+            }
             self.send(world, request);
         }
     }
@@ -174,7 +181,12 @@ impl Client {
         if let Some(connection) = &mut self.connection {
             let (node, conn, after) = (connection.node, connection.id, world.newest);
             world.sim.guest_asks(node, conn, request.clone());
-            connection.calls.push_back(Call { request, after });
+            let seen = self.handle.watches.zxid;
+            connection.calls.push_back(Call {
+                request,
+                after,
+                seen,
+            });
         }
     }
 

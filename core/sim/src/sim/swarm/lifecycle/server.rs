@@ -317,7 +317,9 @@ impl World {
         };
         let (meta, state) = data
             .at_level(level)
-            .waiting_for_locks(matches!(run.intent, Intent::Restore | Intent::Recover))
+            .waiting_for_locks(
+                matches!(run.intent, Intent::Restore | Intent::Recover) && !self.skips_wait,
+            )
             .found_with(self.flaw, own, secret, self.now);
         let parts = state.parts(u64::MAX).map(|(part, _)| part).collect();
         let disk = &mut self.server_mut(id).disk;

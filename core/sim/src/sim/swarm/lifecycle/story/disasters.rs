@@ -35,14 +35,19 @@ impl World {
         {
             self.wipe(id);
         }
-        self.locks_end_at = self.now + LONG_SESSION;
+        let locks_end_at = self.now + LONG_SESSION;
         self.zookeeper.iter_mut().for_each(|old| old.files.clear());
         self.renew_lists();
         if intent == Intent::Restore && self.rng.chance(500) {
             self.start_without_volumes()?;
         }
+        (self.locks_end_at, self.skips_wait) = (locks_end_at, self.rng.chance(500));
+        if self.skips_wait {
+            self.pass(LONG_SESSION)?;
+        }
         self.risk_chaos();
         self.found_from(home, &intent)?;
+        self.skips_wait = false;
         self.survivors = Some(survivors);
         Ok(())
     }
