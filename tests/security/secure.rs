@@ -280,7 +280,7 @@ fn members_without_tls_can_still_be_required_to_know_the_secret() {
             |(_, output)| output.contains(why),
         );
     }
-    flags.retain(|flag| flag.starts_with("--member-secret"));
+    flags.retain(|flag| flag.starts_with("--member-secret") || flag.starts_with("--admin-token"));
     restart_empty(flags);
     credentials.wait_for_success(&first, &add);
 }

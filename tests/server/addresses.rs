@@ -21,7 +21,7 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
         format!("{first}:{}", ports[2]),
         format!("localhost:{}", ports[3]),
     ];
-    let mut cluster = Cluster::prepare(2, &[]);
+    let mut cluster = Cluster::prepare(2, &["--member-secret=between-two-members"]);
     cluster.set_addresses(&http);
     for (at, host) in [first, all].into_iter().enumerate() {
         let member = cluster.member_mut(at);

@@ -224,7 +224,7 @@ fn waiting_calls_learn_that_the_cluster_has_lost_its_data() {
         let client = Client::connect(options).await.unwrap();
         fill(&client, 50).await;
         cluster.kill(0);
-        cluster.wipe(0, false);
+        cluster.begin_afresh(0);
         cluster.run(0);
         let (lock, job, data) = tokio::join!(
             client.lock("/l", ""),

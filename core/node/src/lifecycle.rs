@@ -24,6 +24,7 @@ mod admission;
 mod changes;
 mod clones;
 mod contacts;
+mod demands;
 mod founding;
 mod greeting;
 mod import_rules;
@@ -51,12 +52,12 @@ pub use self::admission::Connected;
 pub use self::changes::ChangeCheck;
 use self::clones::Twin;
 use self::contacts::Contacts;
+pub use self::demands::{Demands, PeerTrust};
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
 pub use self::logins::Logins;
 pub use self::old_copies::Mark;
 use self::old_copies::{Acknowledged, Served};
-pub use self::protection::{Demands, PeerTrust};
 pub use self::record::{
     Cluster, Founder, History, Mirror, Origin, Ports, Record, Stage, State, Uid,
 };

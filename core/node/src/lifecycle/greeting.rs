@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use super::demands::Demands;
 use super::import_rules::{Import, Report};
 use super::logins::Logins;
-use super::protection::Demands;
 use super::record::{Cluster, Origin, State, Uid};
 use super::{Addresses, Lifecycle};
 use crate::base::id::{NodeId, ReplicaId};

@@ -6,8 +6,8 @@ use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
+use super::demands::PeerTrust;
 use super::greeting::{Greeting, Refusal};
-use super::protection::PeerTrust;
 use super::record::Uid;
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};

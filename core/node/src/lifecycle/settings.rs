@@ -4,9 +4,9 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 
 use super::Addresses;
+use super::demands::{Demands, PeerTrust};
 use super::import_rules::{Fingerprint, Report};
 use super::logins::Logins;
-use super::protection::{Demands, PeerTrust};
 use super::record::{History, Uid};
 use crate::base::id::{Index, NodeId};
 use crate::base::time::Span;

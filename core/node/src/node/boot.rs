@@ -1,5 +1,4 @@
 //! The special cases of a start: a new cluster from existing data, and a log that has lost what it once synced.
 
 pub(super) mod inheritance;
-pub(crate) mod lock_wait;
 pub(super) mod sync_mark;

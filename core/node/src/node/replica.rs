@@ -4,6 +4,7 @@
 mod health;
 pub(super) mod known_identities;
 pub(super) mod lag;
+pub(crate) mod lock_wait;
 pub(super) mod reads;
 pub(super) mod recent_changes;
 pub(super) mod reply_limit;
@@ -12,10 +13,10 @@ use alloc::vec::Vec;
 
 use self::known_identities::KnownIdentities;
 use self::lag::Lag;
+use self::lock_wait::LockWait;
 use self::recent_changes::RecentChanges;
 use self::reply_limit::ReplyLimit;
 use super::access::Identities;
-use super::boot::lock_wait::LockWait;
 use super::cause::{Failure, reply_at};
 use super::io::{NodeOutput, Note};
 use super::outage::Outage;

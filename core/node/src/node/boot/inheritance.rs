@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::lock_wait;
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
 use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig, OLDEST_LEVEL};
 use crate::members::{Configuration, Member};
+use crate::node::replica::lock_wait;
 use crate::node::{Boot, BootError, Node};
 use crate::raft::message::SnapshotMeta;
 use crate::service::machine::{ImportedSession, Machine};

@@ -18,7 +18,7 @@ fn requests() {
         assert_eq!(encode_request(7, &request), text);
     };
     let create = |data: Option<Bytes>, mode, stat| {
-        let (path, acl) = ("/a".into(), vec![Acl::open()]);
+        let (path, acl) = ("/a".into(), Acl::inherited());
         Op::Create {
             path,
             data,

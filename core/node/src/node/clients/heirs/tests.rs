@@ -96,10 +96,11 @@ fn failures_are_those_of_any_create_unless_the_creator_is_locked_out() {
         create("/closed/child", ""),
         create("/drop", "world:anyone:c"),
         create("/drop/open", OPEN),
-        create("/drop/open", ""),
-        create("/drop/child", ""),
     ];
-    let errors = Vec::from_iter(pipeline(&mut alone, conn, ops).into_iter().flatten());
+    let mut errors = pipeline(&mut alone, conn, ops);
+    let ops = vec![create("/drop/open", ""), create("/drop/child", "")];
+    errors.extend(pipeline(&mut alone, conn, ops));
+    let errors = Vec::from_iter(errors.into_iter().flatten());
     use Error::{BadArguments, InvalidAcl, NoAuth, NoNode, NodeExists};
     assert_eq!(
         errors,

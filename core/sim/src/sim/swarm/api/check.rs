@@ -145,7 +145,7 @@ impl Check {
             return broken(property, text);
         }
         if !self.is_read_only {
-            inheritance::check(model, call, zxid, hard_paths)?;
+            inheritance::check(model, request, (call.seen, call.after), zxid, hard_paths)?;
         }
         self.check_events(call)
     }

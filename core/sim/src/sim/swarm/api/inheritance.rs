@@ -3,7 +3,6 @@
 
 use alloc::format;
 
-use super::check::Call;
 use super::model::Model;
 use super::tree::parent;
 use super::user::User;
@@ -34,14 +33,16 @@ pub(super) fn is_same_write(logged: &Request, sent: &Request) -> bool {
     logged == *sent
 }
 
-/// Checks the ACLs that the entry at `zxid` has for the creates of a call.
+/// Checks the ACLs that the entry at `zxid` has for the creates of a request. When that was sent,
+/// its own client had seen the state `seen`, and some client the state `after`.
 pub(super) fn check(
     model: &Model,
-    call: &Call,
+    request: &NodeRequest,
+    (seen, after): (Index, Index),
     zxid: Index,
     hard_paths: &mut HardPaths,
 ) -> Verdict {
-    let (NodeRequest::Standard(sent), Some(write)) = (&call.request, &model.at(zxid).write) else {
+    let (NodeRequest::Standard(sent), Some(write)) = (request, &model.at(zxid).write) else {
         return Ok(());
     };
     let NodeRequest::Standard(logged) = &write.request else {
@@ -55,7 +56,7 @@ pub(super) fn check(
         let parent = parent(sent.path());
         // The member must have confirmed that the parent is open or missing.
         let is_open = *acl == [Acl::open()];
-        let since = if is_open { call.after } else { call.seen };
+        let since = if is_open { after } else { seen };
         let mut states = (since.0..zxid.0).map(|zxid| model.at(Index(zxid)).tree.get(parent));
         let is_right = match acl_set_by(&logged[..place], parent) {
             Some(of_parent) => fits(acl, of_parent, write.user),

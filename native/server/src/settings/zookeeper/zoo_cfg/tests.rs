@@ -119,7 +119,7 @@ fn a_member_keeps_its_addresses_and_limits() {
     ])
     .gives(
         "data=DIR/otterkeeper id=2 listen=[::1]:2889 zk-listen=[::]:2183 peer=1=ws://a:2888,2=ws://[::1]:2889 \
-         session-min-ms=8000 session-max-ms=90000 four-letter-words=* connections-per-address= reconfig=true",
+         session-min-ms=8000 session-max-ms=90000 four-letter-words=* connections-per-address=0 reconfig=true",
     )
     .gives("zk-listen-backlog=700")
     .notes("zoo.cfg:4: snapCount has no effect")

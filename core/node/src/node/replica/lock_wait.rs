@@ -5,9 +5,9 @@
 //! no format of its own. The leader ends the wait by letting that session expire.
 // See docs/design-rules.md#new-histories.
 
+use super::Replica;
 use crate::base::id::{SessionId, Term};
 use crate::base::time::{Span, Time};
-use crate::node::replica::Replica;
 use crate::service::machine::Machine;
 
 /// No client has this ID: the first entry of a log opens no session.
@@ -24,7 +24,7 @@ pub(in crate::node) struct LockWait {
 }
 
 /// Makes a new cluster's first state wait, or not.
-pub(super) fn mark(state: &mut Machine, waits: bool) {
+pub(in crate::node) fn mark(state: &mut Machine, waits: bool) {
     state.sessions.close(LOCK_WAIT_SESSION);
     if waits {
         state.import_session((LOCK_WAIT_SESSION, MARKER_TIMEOUT_MS));
