@@ -79,7 +79,8 @@ impl Scrubber {
     async fn has_directory(&self) -> bool {
         if let Some(is_in_place) = self.lifecycle.has_directory().await {
             let path = self.host.data.display();
-            let message = || format!("the data directory {path} is gone");
+            let message =
+                || format!("the data directory {path} is gone, or a copy has replaced it");
             Damage::Directory.set((!is_in_place).then(message));
         }
         !Damage::Directory.is_open()

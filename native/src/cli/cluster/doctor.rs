@@ -150,7 +150,12 @@ fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
         findings.push((Level::Warning, text));
     }
     findings.extend(running.iter().filter_map(|one| disk(*one)));
-    findings.extend(running.iter().filter_map(|one| outage(*one, cluster)));
+    let others_serve = running.iter().any(|(_, status)| status.outage.is_none());
+    findings.extend(
+        running
+            .iter()
+            .filter_map(|one| outage(*one, cluster, others_serve)),
+    );
     findings.extend(versions(&running));
     findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
@@ -242,12 +247,16 @@ fn disk((server, status): (&String, &Status)) -> Option<Finding> {
 }
 
 /// Whether a member that knows a leader still serves no clients.
-fn outage((server, status): (&String, &Status), cluster: &Cluster) -> Option<Finding> {
+fn outage(
+    (server, status): (&String, &Status),
+    cluster: &Cluster,
+    others_serve: bool,
+) -> Option<Finding> {
     let why = status.outage.as_ref()?;
     let is_news = status.state == State::Running && status.leader.is_some();
     let report = status.id.and_then(|id| cluster.report(id));
-    let is_starting =
-        report.is_some_and(|report| report.uptime_ms < START_MS) || status.is_in("joining");
+    let is_starting = others_serve && report.is_some_and(|report| report.uptime_ms < START_MS)
+        || status.is_in("joining");
     let level = if is_starting {
         Level::Warning
     } else {

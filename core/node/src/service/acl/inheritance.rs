@@ -50,6 +50,8 @@ pub(crate) fn parents(ops: &[Op], ids: &[Identity], tree: &Tree) -> Parents {
 /// refuses: because it would lock its creator out, or because the lists exceed `room` bytes.
 pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: usize) -> bool {
     let (mut earlier, mut is_refused) = (BTreeMap::<String, Vec<Acl>>::new(), false);
+    // The earlier sequential znodes, by their paths without the numbers.
+    let mut sequential = BTreeMap::<String, Vec<Acl>>::new();
     let is_multi = ops.len() > 1;
     for op in ops {
         if let Op::Create { path, acl, .. } = op
@@ -57,7 +59,9 @@ pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: u
         {
             let parent = path::parent(path);
             let of_parent = earlier.get(parent).map(Vec::as_slice);
-            let Some(of_parent) = of_parent.or_else(|| acl_at(parent, tree)) else {
+            let of_numbered = || sequential.get(without_number(parent)?).map(Vec::as_slice);
+            let of_parent = of_parent.or_else(|| acl_at(parent, tree));
+            let Some(of_parent) = of_parent.or_else(of_numbered) else {
                 // The parent may appear before this write is applied. No znode has this one.
                 if path::is_plausible(path) {
                     *path = format!("{parent}/./{}", path::name(path));
@@ -74,16 +78,24 @@ pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: u
                 (*acl, is_refused) = (Acl::inherited_or_refused(), true);
             }
         }
-        // A sequential znode gets another path than the one that is named.
+        let is_sequential = matches!(op, Op::Create { mode, .. } if mode.is_sequential());
         if is_multi
-            && !matches!(op, Op::Create { mode, .. } if mode.is_sequential())
             && let Op::Create { path, acl, .. } | Op::SetAcl { path, acl, .. } = op
             && let Ok(list) = stored(acl, ids)
         {
-            earlier.insert(path.clone(), list);
+            if !is_sequential {
+                earlier.insert(path.clone(), list);
+            } else if sequential.get(path).is_none_or(|first| is_open(first)) {
+                sequential.insert(path.clone(), list);
+            }
         }
     }
     is_refused
+}
+
+fn without_number(path: &str) -> Option<&str> {
+    let (prefix, number) = path.split_at_checked(path.len().checked_sub(10)?)?;
+    number.parse::<u32>().is_ok().then_some(prefix)
 }
 
 /// An empty list is the open one.

@@ -74,8 +74,18 @@ impl Routes {
 /// Whether a connection has the source address that the system chooses for a program on this machine. Other loopback
 /// addresses do not count, because proxies such as Istio's forward remote clients from them.
 fn is_local(from: IpAddr, to: IpAddr) -> bool {
-    let from = from.to_canonical();
-    from == to.to_canonical() || from == Ipv4Addr::LOCALHOST || from == Ipv6Addr::LOCALHOST
+    let (from, to) = (from.to_canonical(), to.to_canonical());
+    from == to
+        || from == Ipv4Addr::LOCALHOST
+        || from == Ipv6Addr::LOCALHOST
+        || to.is_ipv4() && source_towards(to).is_ok_and(|source| source == from)
+}
+
+/// Linux reaches a secondary IPv4 address from the primary one. Connecting sends nothing.
+fn source_towards(own: IpAddr) -> std::io::Result<IpAddr> {
+    let socket = std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+    socket.connect((own, 1))?;
+    Ok(socket.local_addr()?.ip())
 }
 
 /// Serves the port until the future is dropped. Handlers get the [`Arrival`] as an extension.

@@ -124,7 +124,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         caution: "Larger requests are refused. A limit above 8 MiB \
                   applies only to znode data. ZooKeeper clients cannot read a reply larger than \
                   their own jute.maxbuffer.",
-        value: Value::Size(&(0..=MAX_REQUEST_BYTES as u64), |server, bytes| {
+        value: Value::Size(&(1..=MAX_REQUEST_BYTES as u64), |server, bytes| {
             server.node.request_bytes = bytes as u32;
         }),
     },

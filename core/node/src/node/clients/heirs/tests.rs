@@ -83,6 +83,12 @@ fn a_transaction_inherits_from_its_own_parents() {
     let ops = vec![sibling, create("/a/late", "")];
     alone.ask(conn, Request::Multi(ops)).unwrap();
     assert_eq!(acl_of(&alone, "/a/late").unwrap(), SHARED);
+
+    let parent = Op::create("/a/b/", None, CreateMode::PersistentSequential).inheriting();
+    let ops = vec![parent, create("/a/b/0000000000/c", "")];
+    alone.step(vec![NodeInput::client(conn, 100, Request::Multi(ops))]);
+    alone.pass(100);
+    assert_eq!(acl_of(&alone, "/a/b/0000000000/c").unwrap(), SHARED);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
 use otterkeeper_node::internal::is_outcome_unknown;
-use otterkeeper_node::lifecycle::ChangeCheck;
+use otterkeeper_node::lifecycle::{ChangeCheck, Lifecycle};
 use otterkeeper_node::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
 use otterkeeper_node::request::Error;
@@ -281,7 +281,8 @@ fn may_hand_out_data(
     }
     let why = format!(
         "server {id} at {address} would get protected data, and is not in the leader's --peer \
-         list: give all servers an --admin-token and pass it, or add that server to their lists"
+         list: give all servers an --admin-token and pass it, or add that server to their lists, \
+         and restart them"
     );
     Err(Refusal::forbidden(why).admins_only())
 }
@@ -422,8 +423,11 @@ async fn new_member(
         }
     })?;
     may_hand_out_data(site, id, &address, clearance)?;
-    site.peers
-        .lifecycle()
+    let lifecycle = site.peers.lifecycle();
+    lifecycle
+        .look(Lifecycle::check_takes_peers)
+        .map_err(Refusal::conflict)?;
+    lifecycle
         .check_no_rival()
         .await
         .map_err(Refusal::conflict)?;
