@@ -33,7 +33,10 @@ fn a_backup_and_an_export_are_read() {
 
 #[test]
 fn a_change_that_was_pending_at_level_3_becomes_a_lasting_one() {
-    let (_ports, mut cluster) = PROMOTING.serve();
+    let (_ports, mut cluster) = PROMOTING.prepare();
+    cluster.set_flags(vec![super::TOKEN.into()]);
+    PROMOTING.start(&mut cluster, 0..2);
+    PROMOTING.start(&mut cluster, 2..3);
     let pending = get(&cluster, 0, "/api/v1/members")["pending"].take();
     assert!(!pending.is_null());
 
@@ -44,7 +47,7 @@ fn a_change_that_was_pending_at_level_3_becomes_a_lasting_one() {
     run(
         &cluster,
         0,
-        &format!("cluster add 5 ws://{address} --learner"),
+        &format!("cluster add 5 ws://{address} --learner {}", super::TOKEN),
     );
 
     let learner = cluster.add(4);

@@ -29,7 +29,8 @@ fn has_data(report: Option<&Report>) -> bool {
 impl Lifecycle {
     /// The advice to give instead of serving an empty tree beside data that will not be imported.
     pub(super) fn stray_data(&self) -> Option<&String> {
-        let applies = self.settings_allow_founding() && !has_data(self.settings.report());
+        let is_meant_to_join = self.settings.joins || self.settings.cluster_id.is_some();
+        let applies = !is_meant_to_join && !has_data(self.settings.report());
         self.settings.stray_data.as_ref().filter(|_| applies)
     }
 

@@ -155,10 +155,9 @@ fn flaw(member: &ClusterMember, leader: u64, lead: &Report) -> Option<&'static s
         Some("does not follow the leader")
     } else if stream == Some(Stream::Snapshot) || needed.saturating_sub(logged) > LONGEST_LAG {
         Some("is still catching up")
-    } else if member.state != State::Running || report.halted || has_outage {
-        Some("is not serving clients")
     } else {
-        report.unfit.iter().find_map(|why| match why {
+        let is_idle = member.state != State::Running || report.halted || has_outage;
+        let unfit = report.unfit.iter().find_map(|why| match why {
             Unfit::CorruptMemory => Some("has corrupt memory"),
             Unfit::FullDisk => Some("has a nearly full disk"),
             Unfit::DamagedFiles => Some("has a damaged file"),
@@ -166,7 +165,8 @@ fn flaw(member: &ClusterMember, leader: u64, lead: &Report) -> Option<&'static s
             // It still votes, and leads if no other member can.
             Unfit::WrongClock => None,
             Unfit::Unknown => Some("is unfit for a reason that only a newer version knows"),
-        })
+        });
+        unfit.or(is_idle.then_some("is not serving clients"))
     }
 }
 

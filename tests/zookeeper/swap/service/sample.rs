@@ -69,6 +69,7 @@ fn no_sample_founds_a_cluster_beside_zookeeper() {
     drop(service);
 
     fs::remove_dir_all(site.path(1, super::DATA)).unwrap();
+    fs::remove_file(site.path(1, &format!("{SETTINGS}.cluster"))).unwrap();
     install(
         &site,
         SETTINGS,
