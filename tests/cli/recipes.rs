@@ -387,3 +387,36 @@ fn a_command_runs_as_a_member_of_a_group() {
     assert!(code == Some(0) && members.ends_with(" here"), "{members}");
     assert_eq!(run(server, 2, &["group", "list", "mail"]).1, "");
 }
+
+#[test]
+fn an_update_for_a_version_notices_direct_edits() {
+    let line = super::commands::Line::new();
+    let update = |version: usize| {
+        line.says(&[
+            "settings",
+            "set",
+            "a",
+            "limit=21",
+            "-v",
+            &version.to_string(),
+        ])
+        .0
+    };
+    assert_eq!(update(0), 0);
+    let edits = [
+        &["set", "/config/a/limit", "0"][..],
+        &["create", "/config/a/burst", "5"],
+        &["delete", "/config/a/burst"],
+    ];
+    for (edit, version) in edits.into_iter().zip((1..).step_by(2)) {
+        line.run(edit);
+        let edited = line.run(&["settings", "get", "a"]);
+        assert_eq!([update(version), update(version)], [1, 1], "{edit:?}");
+        let counted = edited.replace(
+            &format!("version {version}"),
+            &format!("version {}", version + 1),
+        );
+        assert_eq!(line.run(&["settings", "get", "a"]), counted);
+        assert_eq!(update(version + 1), 0);
+    }
+}

@@ -6,7 +6,8 @@
 //! Names are reused after an operator has deleted a claim or the queue, and no operation checks
 //! which znode has a name now. So each claim comes with a *receipt*: a second ephemeral znode under
 //! `taken`, whose name is unique. A verdict deletes it in the same transaction, and so fails if it
-//! has been deleted with the queue, or by the next claim. Other libraries ignore receipts.
+//! has been deleted with the queue, or by the next claim. Other libraries ignore receipts, but
+//! leave their claims at version 0. So ours get version 1, which a verdict checks too.
 
 mod claims;
 mod listing;
@@ -118,6 +119,8 @@ pub struct Dispatcher {
     singles: usize,
     step: Step,
     is_retired: bool,
+    /// Whether it may write to its claims, which gives them their version.
+    marks_claims: bool,
     /// A planted flaw, which only the simulator sets.
     pub omits_receipts: bool,
 }
@@ -144,6 +147,7 @@ impl Dispatcher {
             singles: 0,
             step: Step::Ready,
             is_retired: false,
+            marks_claims: true,
             omits_receipts: false,
         }
     }
@@ -255,7 +259,7 @@ impl Dispatcher {
             if verdict != Verdict::GiveBack {
                 add(Op::delete(join(&self.entries, name), -1));
             }
-            add(Op::delete(join(&self.taken, name), -1));
+            add(Op::delete(join(&self.taken, name), worker.claim_version));
             if verdict == Verdict::SetAside {
                 let (prefix, _) = split(name);
                 let path = join(&self.path, &format!("failed/entries/{prefix}"));

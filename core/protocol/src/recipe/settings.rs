@@ -5,10 +5,12 @@
 //! consistent snapshot initially and after each change. A [`Writer`] applies updates.
 //!
 //! kazoo has no equivalent recipe, so this layout is specific to Otterkeeper. A kazoo `DataWatch` on the root sees
-//! every update. The recipe avoids two pitfalls:
+//! every update. The recipe avoids three pitfalls:
 //!
 //! - *Partial updates.* Reading the znodes one by one could mix old and new values. The reader fetches all of them
 //!   in one request, which the server answers from a single state, and retries if the list of keys has changed.
+//! - *Direct edits.* Writing a key's znode leaves the root as it is. An update for a certain version
+//!   that finds a key newer than the root counts that edit as an update first, and is then outdated.
 //! - *Unknown outcome.* If the reply to an update is lost, the marker in the root shows whether it was applied.
 
 use alloc::collections::{BTreeMap, VecDeque};
@@ -33,7 +35,8 @@ use crate::service::path;
 /// A consistent snapshot of all settings under one root.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Settings {
-    /// The number of updates so far. Direct edits of a key's znode do not count.
+    /// The number of updates so far. Direct edits of a key's znode count as one, from the moment that
+    /// they make an update for this version fail.
     pub version: i32,
     /// The zxid of the last update.
     pub zxid: Index,
@@ -51,6 +54,10 @@ struct Look {
     path: String,
     /// The keys to read: those that existed at the last reply.
     keys: Vec<String>,
+    /// The data version of each key in the last complete reply.
+    versions: Vec<i32>,
+    /// Whether that reply showed a key that was created, set or deleted after the last update.
+    is_edited: bool,
 }
 
 /// The progress after a reply.
@@ -67,6 +74,8 @@ impl Look {
         Self {
             path: path.into(),
             keys: Vec::new(),
+            versions: Vec::new(),
+            is_edited: false,
         }
     }
 
@@ -105,9 +114,13 @@ impl Look {
             return Looked::Ask(self.ask());
         }
         let mut values = BTreeMap::new();
+        self.versions.clear();
+        self.is_edited = stat.pzxid > stat.mzxid;
         for (key, result) in names.into_iter().zip(&results[2..]) {
             match result {
-                Ok(Response::Data { data, .. }) => {
+                Ok(Response::Data { data, stat: own }) => {
+                    self.versions.push(own.version);
+                    self.is_edited |= own.mzxid > stat.mzxid;
                     values.insert(key, data.clone().unwrap_or_default());
                 }
                 Ok(_) => return Looked::Failed(Error::Unimplemented),
@@ -331,6 +344,8 @@ enum Writing {
     Syncing,
     Looking,
     Ensuring(Ensure),
+    /// Direct edits are being counted as an update.
+    Counting,
     /// The update is being written in place of this version.
     Setting(i32),
     /// The reply to the update of this version was lost, and the settings are being read again.
@@ -437,11 +452,20 @@ impl Writer {
             self.state = Writing::Ensuring(Ensure::begin(&self.look.path, out));
             return;
         }
-        let mut ops = vec![Op::set_data(
-            self.look.path.clone(),
-            Some(self.mark()),
-            settings.version,
-        )];
+        let set_root = |mark| Op::set_data(self.look.path.clone(), Some(mark), settings.version);
+        let mut ops = vec![set_root(self.mark())];
+        if update.version.is_some() {
+            if self.look.is_edited {
+                let other_mark = format!("{:032x}", !self.unique);
+                out.ask(Request::Write(set_root(other_mark.into())));
+                self.state = Writing::Counting;
+                return;
+            }
+            for (key, &version) in self.look.keys.iter().zip(&self.look.versions) {
+                let path = join(&self.look.path, key);
+                ops.push(Op::Check { path, version });
+            }
+        }
         for (key, value) in &update.values {
             let path = join(&self.look.path, key);
             let version = -1;
@@ -544,7 +568,11 @@ impl Steps for Writer {
                     (Looked::Stopped, _) => self.state = Writing::Stopped(before),
                 }
             }
-            (Writing::Syncing, Answer::Unknown) => self.begin(out),
+            (Writing::Syncing, Answer::Unknown)
+            | (
+                Writing::Counting,
+                Answer::Yes(_) | Answer::Unknown | Answer::No(Error::BadVersion | Error::NoNode),
+            ) => self.begin(out),
             (Writing::Syncing, Answer::Yes(_)) => {
                 out.ask(self.look.ask());
                 self.state = Writing::Looking;

@@ -19,6 +19,7 @@ pub(super) struct Claims {
     ids: Vec<u64>,
     unanswered: usize,
     is_in_doubt: bool,
+    is_marked: bool,
     /// An error other than a lost race, with the index of the operation that failed.
     refusal: Option<(usize, Error)>,
 }
@@ -26,6 +27,8 @@ pub(super) struct Claims {
 /// The operations of a claim. Those on receipts come last.
 const CHECK: usize = 0;
 const CREATE: usize = 1;
+const MARK: usize = 2;
+/// The first, if the claim is not marked.
 const RECEIPTS: usize = 2;
 
 impl Dispatcher {
@@ -68,6 +71,11 @@ impl Dispatcher {
             let path = join(&self.entries, name);
             let check = Op::Check { path, version: -1 };
             let mut ops = vec![check, create(name, Some(worker.label.clone()))];
+            if self.marks_claims {
+                let label = Some(worker.label.clone());
+                ops.push(Op::set_data(join(&self.taken, name), label, 0));
+            }
+            worker.claim_version = self.marks_claims.into();
             // Their workers have lost their claims, but may not know it yet.
             let outdated = listing.receipts(name);
             ops.extend(outdated.map(|it| Op::delete(join(&self.taken, it), -1)));
@@ -87,6 +95,7 @@ impl Dispatcher {
             unanswered: ids.len(),
             ids,
             is_in_doubt: false,
+            is_marked: self.marks_claims,
             refusal: None,
         };
         Some((last, Step::Claiming(claims)))
@@ -96,6 +105,8 @@ impl Dispatcher {
         match answer {
             Answer::Yes(Response::Multi(results)) => match first_failure(results) {
                 Some((CHECK, Error::NoNode) | (CREATE, Error::NodeExists)) => {}
+                // A queue needs no permission to write.
+                Some((MARK, Error::NoAuth)) if claims.is_marked => self.marks_claims = false,
                 // The listing is wrong about the receipts.
                 Some((RECEIPTS.., Error::NoNode | Error::NodeExists)) => self.listing = None,
                 None if let Some(Ok(Response::Created { path, .. })) = results.get(CREATE) => {

@@ -123,6 +123,7 @@ impl Dispatcher {
                 if self.session.is_none_or(|it| it == stat.ephemeral_owner)
                     && data.as_ref() == Some(&worker.label) =>
             {
+                worker.claim_version = stat.version;
                 stat.czxid
             }
             // Its own ACL hides the claim that it has just made, which must not block the entry.
@@ -181,7 +182,8 @@ impl Dispatcher {
                     return;
                 };
                 let parent = path::parent(path);
-                if error != Error::NoNode || parent != self.taken && parent != self.entries {
+                let is_gone = matches!(error, Error::NoNode | Error::BadVersion);
+                if !is_gone || parent != self.taken && parent != self.entries {
                     return self.create_or_fail(vec![*id], error, parent.into(), out);
                 }
                 // The verification finds out whether the claim is still there to be given back.

@@ -106,6 +106,30 @@ fn a_late_verdict_spares_the_next_worker() {
 }
 
 #[test]
+fn a_late_verdict_spares_the_claim_of_another_library() {
+    for (verdict, event) in VERDICTS.into_iter().zip([Lost, Done, Lost]) {
+        let mut world = with_job();
+        world.clients[A].is_offline = true;
+        world.release(A, 1, verdict);
+        world.delete(|path| path == "/q/taken/entry-100-0000000000");
+        world.claim_without_receipt(&entry(0));
+        world.clients[A].is_offline = false;
+        world.run();
+        assert_eq!(world.events(A).pop().as_ref(), Some(&event), "{verdict:?}");
+        assert_eq!(world.children("/q/entries"), [entry(0)]);
+        assert_eq!(world.children("/q/taken"), [entry(0)]);
+    }
+}
+
+#[test]
+fn workers_need_no_permission_to_write() {
+    let mut world = World::new();
+    world.allows_writing = false;
+    world.put(&entry(0), "job");
+    assert_eq!(drain(&mut world), [entry(0)]);
+}
+
+#[test]
 fn a_late_verdict_spares_a_worker_whose_claim_was_delayed() {
     for verdict in VERDICTS {
         // B sends its claim while the entry is free, so the claim names no receipt to delete.

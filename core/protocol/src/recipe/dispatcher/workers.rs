@@ -17,6 +17,7 @@ pub(super) struct Worker {
     pub(super) label: Bytes,
     /// The entry that it has claimed, or may have.
     pub(super) entry: Option<String>,
+    pub(super) claim_version: i32,
     /// Whether its claim was made with a receipt, which is not known to be gone.
     pub(super) has_receipt: bool,
     /// The receipts that others have created for its entry since it sent its claim. That claim

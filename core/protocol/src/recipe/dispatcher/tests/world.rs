@@ -33,6 +33,7 @@ pub(super) struct World {
     zxid: u64,
     /// How many ephemeral znodes fit.
     pub(super) room: usize,
+    pub(super) allows_writing: bool,
 }
 
 impl World {
@@ -57,6 +58,7 @@ impl World {
             znodes: BTreeMap::new(),
             zxid: 0,
             room: usize::MAX,
+            allows_writing: true,
         }
     }
 
@@ -67,6 +69,12 @@ impl World {
             &[Op::create(path, Some(value.into()), CreateMode::Persistent)],
         );
         self.run();
+    }
+
+    /// Claims an entry as kazoo does.
+    pub(super) fn claim_without_receipt(&mut self, name: &str) {
+        let claim = Op::create(["/q/taken/", name].concat(), None, CreateMode::Ephemeral);
+        self.write(SessionId(3), &[claim]);
     }
 
     /// Deletes the znodes whose paths are `wanted`, as an operator does.
@@ -243,6 +251,17 @@ impl World {
                 })
             }
             _ if !exists => Err(Error::NoNode),
+            Op::SetData { .. } if !self.allows_writing => Err(Error::NoAuth),
+            Op::SetData { path, .. } => {
+                let (_, stat) = self.znodes.get_mut(path).unwrap();
+                stat.version += 1;
+                Ok(Response::Stat(*stat))
+            }
+            Op::Delete { path, version }
+                if ![-1, self.znodes[path].1.version].contains(version) =>
+            {
+                Err(Error::BadVersion)
+            }
             Op::Delete { path, .. } => {
                 self.znodes.remove(path);
                 Ok(Response::Deleted)
