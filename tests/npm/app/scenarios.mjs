@@ -33,6 +33,18 @@ const scenarios = {
     });
   },
 
+  async binaryValues({ open, direct }) {
+    const client = await open(direct);
+    const latin1 = new Uint8Array([0x47, 0x72, 0xfc, 0xdf, 0x65]);
+    await client.updateConfig("/binary", { password: latin1, user: "ann" });
+    const { values } = await client.getConfig("/binary");
+    const znode = await client.get("/binary/password");
+    expect(values.user === "ann" && znode.data.join() === latin1.join(), "the rest can be read");
+    for (const read of [async () => values.password, async () => znode.text]) {
+      expect((await read().catch((error) => error.code)) === "NOT_TEXT", "no text is changed");
+    }
+  },
+
   async silentNetwork({ open, direct, faulty, control }) {
     const [old, next] = [await open(faulty, 4000), await open(direct)];
     let second;

@@ -56,7 +56,23 @@ const CLOSE_LIMIT = 3000;
 
 function toLeader(update: Update): Leader | undefined | false {
   if (update.type !== "members") return false;
-  return update.members.map(([, data, token]) => ({ name: new Bytes(data).text, token }))[0];
+  // Another library's leader must be reported, whatever its name is.
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  return update.members.map(([, data, token]) => ({ name: decoder.decode(data), token }))[0];
+}
+
+/** A value that is not UTF-8 throws when it is read, and leaves the other keys readable. */
+function toValues(entries: [string, Uint8Array][]): Record<string, string> {
+  const toProperty = (value: Bytes): PropertyDescriptor => {
+    try {
+      return { value: value.text, writable: true, enumerable: true, configurable: true };
+    } catch {
+      return { get: () => value.text, enumerable: true, configurable: true };
+    }
+  };
+  const values = {};
+  for (const [key, data] of entries) Object.defineProperty(values, key, toProperty(new Bytes(data)));
+  return values;
 }
 
 /** A session. It moves between servers by itself, and a new one replaces it if it expires. */
@@ -379,7 +395,7 @@ export class Client {
     const convert = (update: Update): Config | false =>
       update.type === "config" && {
         version: update.version,
-        values: Object.fromEntries(update.values.map(([key, data]) => [key, new Bytes(data).text])),
+        values: toValues(update.values),
       };
     const stream = follow(this.#session, path, "Config", convert, signalOf(options));
     stream.onEnd(this.#watches.retain(path, "Recursive"));

@@ -1,7 +1,7 @@
 // Conversions between the API's values and the engine's, which are the Rust types as serde maps
 // them.
 
-import { OutcomeUnknownError, RequestError } from "./errors.js";
+import { OtterkeeperError, OutcomeUnknownError, RequestError } from "./errors.js";
 import type { Abortable, Acl, Data, Operation, Stat, Value, ZnodeOptions } from "./types.js";
 
 export interface RawAcl {
@@ -82,7 +82,7 @@ const TYPES: Record<string, string> = {
 /** The lists that `known` has split, because it runs for every request. */
 const optionNames = new Map<string, string[]>();
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
 export function toBytes(data: Data): Uint8Array {
   if (typeof data === "string") return encoder.encode(data);
@@ -96,7 +96,11 @@ export class Bytes implements Value {
   constructor(readonly data: Uint8Array = new Uint8Array()) {}
 
   get text(): string {
-    return decoder.decode(this.data);
+    try {
+      return decoder.decode(this.data);
+    } catch {
+      throw new OtterkeeperError("NOT_TEXT", "the value is not UTF-8: read it as `data`");
+    }
   }
 }
 

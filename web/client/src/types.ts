@@ -5,7 +5,7 @@ export type Data = string | Uint8Array;
 
 export interface Value {
   readonly data: Uint8Array;
-  /** The data, decoded as UTF-8. */
+  /** The data, decoded as UTF-8. Reading it throws `NOT_TEXT` if that would change the value. */
   readonly text: string;
 }
 
