@@ -9,10 +9,10 @@ use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 
 use super::Client;
-use super::frames::{self, CLOSE, Violation};
+use super::frames::{self, CLOSE};
 use crate::api::transfer::Broken;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, closes_at_once};
-use crate::net::websocket_frame::CONTROL_BYTES;
+use crate::net::websocket_frame::{CONTROL_BYTES, Violation};
 use crate::telemetry::incidents::{Incident, note};
 
 /// A close frame has room for this much of a reason.

@@ -3,7 +3,6 @@
 //! hold.
 
 use core::ops::Range;
-use std::io::Cursor;
 
 use bytes::{Buf, Bytes, BytesMut};
 use otterkeeper_client::internal::split;
@@ -12,7 +11,7 @@ use tokio_tungstenite::tungstenite::protocol::Role;
 use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Control, Data, OpCode};
 
-use crate::net::websocket_frame::{apply_mask, check};
+use crate::net::websocket_frame::{Frame, Violation, apply_mask};
 
 pub(crate) const TEXT: OpCode = OpCode::Data(Data::Text);
 pub(crate) const BINARY: OpCode = OpCode::Data(Data::Binary);
@@ -34,9 +33,6 @@ pub(crate) enum Message {
     Pong,
     Close(Bytes),
 }
-
-/// How a client has broken the protocol, as a sentence about it.
-pub(crate) type Violation = &'static str;
 
 /// Appends an unfragmented frame from the server, and returns its length.
 pub(crate) fn push(out: &mut Vec<u8>, opcode: OpCode, payload: &[u8]) -> usize {
@@ -103,37 +99,7 @@ fn append(out: &mut Vec<u8>, mut payload: Vec<u8>, spare: usize) {
     *out = payload;
 }
 
-/// The header of a frame, and where its payload is.
-pub(crate) struct Frame {
-    pub(crate) header: FrameHeader,
-    pub(crate) start: usize,
-    pub(crate) length: usize,
-}
-
 impl Frame {
-    /// The frame at the start of these bytes, if they include its header.
-    pub(crate) fn at(bytes: &[u8]) -> Result<Option<Self>, Violation> {
-        let mut cursor = Cursor::new(bytes);
-        let parsed = FrameHeader::parse(&mut cursor).map_err(|_| "it sent an unknown opcode")?;
-        Ok(parsed.map(|(header, length)| Self {
-            header,
-            start: cursor.position() as usize,
-            length: usize::try_from(length).unwrap_or(usize::MAX),
-        }))
-    }
-
-    pub(crate) const fn end(&self) -> usize {
-        self.start.saturating_add(self.length)
-    }
-
-    const fn is_control(&self) -> bool {
-        matches!(self.header.opcode, OpCode::Control(_))
-    }
-
-    fn check(&self) -> Result<(), Violation> {
-        check(&self.header, self.length, Role::Server)
-    }
-
     /// Whether the frame, which is at the start of `bytes`, is this binary message.
     fn is_message(&self, bytes: &[u8], message: &[u8]) -> bool {
         let is_whole = self.header.opcode == BINARY && self.header.is_final;
@@ -181,13 +147,13 @@ impl Inbox {
 
     /// The bytes that the next frame lacks, as far as that is known.
     pub(crate) fn missing(&self) -> usize {
-        let frame = Frame::at(&self.bytes).ok().flatten();
+        let frame = Frame::at(&self.bytes, Role::Server).ok().flatten();
         frame.map_or(0, |frame| frame.end().saturating_sub(self.bytes.len()))
     }
 
     /// The message that is arriving. Its length is known before its bytes are.
     pub(crate) fn announced(&self) -> Announced {
-        let frame = Frame::at(&self.bytes).ok().flatten();
+        let frame = Frame::at(&self.bytes, Role::Server).ok().flatten();
         let frame = frame.filter(|frame| !frame.is_control());
         let length = frame.as_ref().map_or(0, |frame| frame.length);
         Announced {
@@ -198,8 +164,7 @@ impl Inbox {
 
     /// Takes the next message. It stops at a frame that would make the message longer than `limit`.
     pub(crate) fn next(&mut self, limit: usize) -> Result<Option<Message>, Violation> {
-        while let Some(frame) = Frame::at(&self.bytes)? {
-            frame.check()?;
+        while let Some(frame) = Frame::at(&self.bytes, Role::Server)? {
             if self.bytes.len() < frame.end() {
                 break;
             }
@@ -209,17 +174,12 @@ impl Inbox {
             if self.assembled() + frame.length > limit {
                 break;
             }
-            let payload = frame.take(&mut self.bytes);
-            let is_continuation = frame.header.opcode == OpCode::Data(Data::Continue);
-            let (opcode, payload) = match self.fragments.take() {
-                None if is_continuation => return Err("it continued no message"),
-                None => (frame.header.opcode, payload),
-                Some((opcode, mut assembled)) if is_continuation => {
-                    assembled.extend_from_slice(&payload);
-                    (opcode, assembled)
-                }
-                Some(_) => return Err("it began a message in the middle of another"),
-            };
+            let opcode = frame.kind(self.fragments.as_ref().map(|(opcode, _)| *opcode))?;
+            let mut payload = frame.take(&mut self.bytes);
+            if let Some((_, mut assembled)) = self.fragments.take() {
+                assembled.extend_from_slice(&payload);
+                payload = assembled;
+            }
             if frame.header.is_final {
                 return message(opcode, payload).map(Some);
             }
@@ -235,8 +195,7 @@ impl Inbox {
         request: Option<&[u8]>,
     ) -> Result<Option<Message>, Violation> {
         let mut at = 0;
-        while let Some(frame) = Frame::at(&self.bytes[at..])? {
-            frame.check()?;
+        while let Some(frame) = Frame::at(&self.bytes[at..], Role::Server)? {
             if self.bytes.len() - at < frame.end() {
                 break;
             }

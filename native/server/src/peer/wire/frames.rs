@@ -6,7 +6,7 @@
 use core::hash::BuildHasher;
 use core::mem;
 use std::hash::RandomState;
-use std::io::{self, Cursor};
+use std::io;
 
 use tokio::io::{
     AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, ReadHalf, WriteHalf, split,
@@ -18,7 +18,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Control, Data, OpCode};
 
 use super::held::{Held, Total};
-use crate::net::websocket_frame::{apply_mask, check};
+use crate::net::websocket_frame::{self, apply_mask};
 
 /// Size of the read buffer. Longer payloads bypass it.
 pub(in crate::peer) const READ_BYTES: usize = 16 << 10;
@@ -51,7 +51,7 @@ pub(in crate::peer) struct Reader<R> {
     from: BufReader<R>,
     role: Role,
     /// The type of a message whose last fragment has not arrived.
-    unfinished: Option<Data>,
+    unfinished: Option<OpCode>,
     /// Each message gets its own allocation, which the commands in it then share.
     message: Vec<u8>,
     read_since_yield: usize,
@@ -86,15 +86,14 @@ impl<R: AsyncRead + Unpin> Reader<R> {
                 self.read_since_yield = 0;
                 yield_now().await;
             }
-            let (header, length) = self.header().await?;
+            let frame = self.header().await?;
+            let (header, length) = (&frame.header, frame.length);
             on_progress();
             self.read_since_yield += FRAME_WEIGHT;
-            let kind = match (header.opcode, self.unfinished) {
-                (OpCode::Control(kind), _) => return self.control(kind, &header, length).await,
-                (OpCode::Data(Data::Continue), Some(kind))
-                | (OpCode::Data(kind @ (Data::Text | Data::Binary)), None) => kind,
-                _ => return Err(invalid("a fragment is out of order")),
-            };
+            if let OpCode::Control(kind) = header.opcode {
+                return self.control(kind, header, length).await;
+            }
+            let kind = frame.kind(self.unfinished).map_err(invalid)?;
             let start = self.message.len();
             if length > limit.saturating_sub(start) {
                 let why = format!("a message is longer than {limit} bytes");
@@ -109,29 +108,27 @@ impl<R: AsyncRead + Unpin> Reader<R> {
                 self.held.set(READ_BYTES);
                 let message = mem::take(&mut self.message);
                 return match kind {
-                    Data::Text => String::from_utf8(message).map(Frame::text).map_err(invalid),
+                    OpCode::Data(Data::Text) => {
+                        String::from_utf8(message).map(Frame::text).map_err(invalid)
+                    }
                     _ => Ok(Frame::binary(message)),
                 };
             }
         }
     }
 
-    async fn header(&mut self) -> io::Result<(FrameHeader, usize)> {
+    async fn header(&mut self) -> io::Result<websocket_frame::Frame> {
         let mut bytes = [0; 14];
-        self.from.read_exact(&mut bytes[..2]).await?;
-        let is_masked = bytes[1] & 0x80 != 0;
-        let length_bytes = match bytes[1] & 0x7f {
-            126 => 2,
-            127 => 8,
-            _ => 0,
-        };
-        let end = 2 + length_bytes + if is_masked { 4 } else { 0 };
-        self.from.read_exact(&mut bytes[2..end]).await?;
-        let parsed = FrameHeader::parse(&mut Cursor::new(&bytes[..end])).map_err(invalid)?;
-        let (header, length) = parsed.ok_or(io::ErrorKind::UnexpectedEof)?;
-        let length = length.try_into().unwrap_or(usize::MAX);
-        check(&header, length, self.role).map_err(invalid)?;
-        Ok((header, length))
+        // The length of every header is even.
+        for end in (2..=bytes.len()).step_by(2) {
+            self.from.read_exact(&mut bytes[end - 2..end]).await?;
+            if let Some(frame) =
+                websocket_frame::Frame::at(&bytes[..end], self.role).map_err(invalid)?
+            {
+                return Ok(frame);
+            }
+        }
+        Err(invalid("a header has no end"))
     }
 
     async fn control(
