@@ -13,6 +13,7 @@ pub(crate) mod clock;
 pub(crate) mod memory;
 pub mod open_files;
 pub(crate) mod process;
+pub mod quoting;
 pub mod restart;
 pub(crate) mod service_manager;
 pub(crate) mod systemd;
@@ -26,7 +27,7 @@ use std::path::Path;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::statvfs::statvfs;
 use nix::sys::time::{TimeVal, TimeValLike};
-use nix::unistd::{SysconfVar, geteuid, setgid, setuid, sysconf};
+use nix::unistd::{geteuid, setgid, setuid};
 
 /// Lets the other threads of this process go first. Only Linux tells threads apart; elsewhere nothing changes.
 pub(crate) fn lower_priority() {
@@ -115,10 +116,41 @@ impl Usage {
 
 /// Bytes of this process that are in memory. Only Linux tells them cheaply.
 fn resident_bytes() -> Option<u64> {
-    let text = std::fs::read_to_string("/proc/self/statm").ok()?;
-    let pages: u64 = text.split(' ').nth(1)?.parse().ok()?;
-    let page = sysconf(SysconfVar::PAGE_SIZE).ok()??;
-    Some(pages * u64::try_from(page).ok()?)
+    #[cfg(target_os = "linux")]
+    return Some(
+        procfs::process::Process::myself()
+            .ok()?
+            .statm()
+            .ok()?
+            .resident
+            * procfs::page_size(),
+    );
+    #[cfg(not(target_os = "linux"))]
+    None
+}
+
+/// The controllers of a control group, which version 2 leaves empty, and its path.
+type ControlGroup = (String, String);
+
+/// The control groups of a process, or of this one.
+fn control_groups(pid: Option<i32>) -> Option<Vec<ControlGroup>> {
+    #[cfg(target_os = "linux")]
+    {
+        use procfs::process::Process;
+        let groups = pid
+            .map_or_else(Process::myself, Process::new)
+            .ok()?
+            .cgroups()
+            .ok()?;
+        let groups = groups.into_iter();
+        Some(
+            groups
+                .map(|group| (group.controllers.join(","), group.pathname))
+                .collect(),
+        )
+    }
+    #[cfg(not(target_os = "linux"))]
+    pid.and(None)
 }
 
 #[cfg(test)]

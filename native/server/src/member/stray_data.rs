@@ -1,6 +1,7 @@
 //! Finds ZooKeeper's files near an empty data directory, where an empty tree would look like data
 //! loss. They are not imported, because their logs may be elsewhere.
 
+use crate::os::quoting::shell_word;
 use std::collections::VecDeque;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -24,9 +25,10 @@ pub(super) fn advice(data: &Path) -> Option<String> {
     })?;
     Some(format!(
         "{0} holds ZooKeeper's data, but this server is empty: start it with --zoo-cfg, import the \
-         data on one machine with `otterkeeper import-zookeeper {0}` and this server's --config, \
+         data on one machine with `otterkeeper import-zookeeper {1}` and this server's --config, \
          or rename {0}/version-2 to start empty",
-        found.display()
+        found.display(),
+        shell_word(found.display())
     ))
 }
 

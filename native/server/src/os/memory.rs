@@ -4,6 +4,8 @@ use core::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::{ControlGroup, control_groups};
+
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) struct Limit {
     pub(crate) bytes: u64,
@@ -28,7 +30,7 @@ impl fmt::Display for Source {
 
 /// The container's limit or the machine's memory, whichever is less.
 pub(crate) fn available() -> Option<Limit> {
-    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let groups = control_groups(None).unwrap_or_default();
     let limit = cgroup_limit(&groups, Path::new("/sys/fs/cgroup"));
     let machine = physical().map(|bytes| Limit {
         bytes,
@@ -44,9 +46,8 @@ fn physical() -> Option<u64> {
 }
 
 /// The lowest limit of this process's control group and of those above it.
-fn cgroup_limit(groups: &str, root: &Path) -> Option<Limit> {
-    let limit_of = |line: &str| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
+fn cgroup_limit(groups: &[ControlGroup], root: &Path) -> Option<Limit> {
+    let limit_of = |(controllers, group): &ControlGroup| {
         // Each file, and what precedes the number on its line.
         let files = if controllers.is_empty() {
             // Above `memory.high`, the kernel throttles a process until it is useless.
@@ -60,17 +61,14 @@ fn cgroup_limit(groups: &str, root: &Path) -> Option<Limit> {
         } else {
             return None;
         };
-        let folders = Path::new(group).ancestors();
+        let folders = Path::new(group.trim_start_matches('/')).ancestors();
         let folders = folders.map(|it| root.join(controllers).join(it));
         folders
             .flat_map(|folder| files.map(|(name, key)| read_limit(folder.join(name), key)))
             .flatten()
             .min_by_key(|it| it.bytes)
     };
-    groups
-        .lines()
-        .filter_map(limit_of)
-        .min_by_key(|it| it.bytes)
+    groups.iter().filter_map(limit_of).min_by_key(|it| it.bytes)
 }
 
 fn read_limit(file: PathBuf, key: &str) -> Option<Limit> {
@@ -105,16 +103,23 @@ mod tests {
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, limit).unwrap();
         }
-        let limit = |groups| cgroup_limit(groups, root.path()).map(|it| it.bytes);
-        assert_eq!(limit("0::/pod/server\n"), Some(500));
+        let limit = |groups: &[(&str, &str)]| {
+            let owned = groups
+                .iter()
+                .map(|&(name, path)| (name.into(), path.into()));
+            cgroup_limit(&Vec::from_iter(owned), root.path())
+        };
+        let bytes = |groups: &[_]| limit(groups).map(|limit| limit.bytes);
+        assert_eq!(bytes(&[("", "/pod/server")]), Some(500));
         // With version 1, a container sees its own group at the root.
-        assert_eq!(limit("5:cpu:/pod\n4:memory:/docker/abc\n0::/\n"), Some(700));
-        assert_eq!(limit("0::/other\n"), None);
-        assert_eq!(limit("4:memory:/task\n"), Some(300));
+        let container = [("cpu", "/pod"), ("memory", "/docker/abc"), ("", "/")];
+        assert_eq!(bytes(&container), Some(700));
+        assert_eq!(bytes(&[("", "/other")]), None);
+        assert_eq!(bytes(&[("memory", "/task")]), Some(300));
         let high = Limit {
             bytes: 400,
             source: Source::Group(root.path().join("unit/memory.high")),
         };
-        assert_eq!(cgroup_limit("0::/unit\n", root.path()), Some(high));
+        assert_eq!(limit(&[("", "/unit")]), Some(high));
     }
 }

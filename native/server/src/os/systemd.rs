@@ -3,13 +3,13 @@
 
 pub(crate) mod unit_file;
 
-use core::fmt::Display;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, ensure};
+
+use super::{ControlGroup, control_groups};
 
 /// The unit of our package.
 pub(crate) const OUR_UNIT: &str = "otterkeeper.service";
@@ -38,17 +38,14 @@ pub(crate) fn is_running(root: &Path) -> bool {
     root.join("run/systemd/system").is_dir() && root.join("etc/systemd").is_dir()
 }
 
-/// The system service that a process belongs to. It may run other programs too, as `ssh` does.
-pub(crate) fn service_of(pid: impl Display) -> Option<String> {
-    service_in(&fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?)
+/// The system service of a process, or of this one. It may run other programs too, as `ssh` does.
+pub(crate) fn service_of(pid: Option<i32>) -> Option<String> {
+    service_in(&control_groups(pid)?)
 }
 
-fn service_in(control_groups: &str) -> Option<String> {
-    let path_after = |prefix| {
-        let mut lines = control_groups.lines();
-        lines.find_map(|line| line.split_once(':')?.1.strip_prefix(prefix))
-    };
-    let path = path_after("name=systemd:").or_else(|| path_after(":"))?;
+fn service_in(groups: &[ControlGroup]) -> Option<String> {
+    let of = |name| groups.iter().find(|(controllers, _)| controllers == name);
+    let (_, path) = of("name=systemd").or_else(|| of(""))?;
     let mut units = path.rsplit('/');
     let unit = units.find(|name| name.ends_with(".service") || name.ends_with(".scope"))?;
     (unit.ends_with(".service") && !path.contains("/user@")).then(|| unit.to_owned())
@@ -114,18 +111,23 @@ mod tests {
 
     #[test]
     fn only_a_system_service_counts_as_the_service_of_a_process() {
-        for (control_groups, expected) in [
-            ("0::/system.slice/zk.service\n", Some("zk.service")),
-            ("0::/system.slice/zk.service/payload\n", Some("zk.service")),
-            (
-                "4:cpu:/a.service\n1:name=systemd:/system.slice/zk@1.service\n0::/\n",
-                Some("zk@1.service"),
-            ),
-            ("0::/user.slice/user-0.slice/session-3.scope\n", None),
-            ("0::/system.slice/docker.service/docker-1.scope\n", None),
-            ("0::/user.slice/user@0.service/app.slice/zk.service\n", None),
+        let service = |groups: &[(&str, &str)]| {
+            let owned = groups
+                .iter()
+                .map(|&(name, path)| (name.into(), path.into()));
+            service_in(&Vec::from_iter(owned))
+        };
+        for (path, expected) in [
+            ("/system.slice/zk.service", Some("zk.service")),
+            ("/system.slice/zk.service/payload", Some("zk.service")),
+            ("/user.slice/user-0.slice/session-3.scope", None),
+            ("/system.slice/docker.service/docker-1.scope", None),
+            ("/user.slice/user@0.service/app.slice/zk.service", None),
         ] {
-            assert_eq!(service_in(control_groups).as_deref(), expected);
+            assert_eq!(service(&[("", path)]).as_deref(), expected);
         }
+        let own = ("name=systemd", "/system.slice/zk@1.service");
+        let hybrid = service(&[("cpu", "/a.service"), own, ("", "/")]);
+        assert_eq!(hybrid.as_deref(), Some("zk@1.service"));
     }
 }

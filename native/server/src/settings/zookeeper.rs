@@ -3,6 +3,7 @@
 
 pub(super) mod client_ports;
 mod http_port;
+mod java_properties;
 pub(crate) mod losses;
 mod of_member;
 pub(super) mod predecessor;

@@ -5,7 +5,7 @@ mod checksum;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -15,6 +15,7 @@ use otterkeeper_node::raft::halt::REPLACE_MEMBER;
 use serde::{Deserialize, Serialize};
 
 use super::files::{create_directory, create_file};
+use crate::os::quoting::shell_word;
 
 /// Version of the file `identity`. Earlier ones may lack the checksum.
 pub(super) const VERSION: u32 = 3;
@@ -86,7 +87,7 @@ impl core::fmt::Display for RandomId {
 /// If the operating system supplies none.
 pub fn random<const N: usize>() -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
-    File::open("/dev/urandom")?.read_exact(&mut bytes)?;
+    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
     Ok(bytes)
 }
 
@@ -302,7 +303,7 @@ impl DataDir {
                 _ if path.join("version-2").is_dir() => format!(
                     "it is not empty (version-2): specify an empty directory. To keep ZooKeeper's \
                      data, use `otterkeeper serve --zoo-cfg` or `otterkeeper import-zookeeper {}`",
-                    path.display()
+                    shell_word(path.display())
                 ),
                 _ => format!(
                     "it is not empty ({name}): specify an empty directory or an existing data \

@@ -39,7 +39,7 @@ fn examine(data: &Path) -> Option<String> {
     // The root is `/`, except in tests.
     let data = absolute(data).ok()?;
     let root = data.ancestors().find(|root| systemd::is_running(root))?;
-    let own = systemd::service_of("self");
+    let own = systemd::service_of(None);
     let mut units = UnitFile::of_zookeeper(root);
     units.retain(|unit| !unit.is_blocked() && Some(&unit.name) != own.as_ref());
     let names = Vec::from_iter(units.into_iter().map(|unit| unit.name));

@@ -2,8 +2,11 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::sim::{ClientId, FlightId};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use crate::view_state::{Selection, Tab, ViewState};
+
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// The part of a fragment that says what the page shows.
 pub(super) fn write(state: &ViewState) -> String {
@@ -30,15 +33,7 @@ pub(super) fn write(state: &ViewState) -> String {
         text += "&stage=tree";
     }
     if let Some(name) = &state.branch {
-        text += "&b=";
-        for byte in name.bytes() {
-            match byte {
-                b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => {
-                    text.push(byte.into());
-                }
-                _ => text += &format!("%{byte:02X}"),
-            }
-        }
+        text += &format!("&b={}", utf8_percent_encode(name, ESCAPED));
     }
     text
 }
@@ -67,22 +62,7 @@ pub(super) fn read<'a>(find: impl Fn(&str) -> Option<&'a str>) -> ViewState {
             _ => None,
         }),
         is_tree: find("stage") == Some("tree"),
-        branch: find("b").and_then(unescaped),
+        branch: find("b")
+            .and_then(|name| Some(percent_decode_str(name).decode_utf8().ok()?.into())),
     }
-}
-
-/// Decodes percent signs.
-fn unescaped(text: &str) -> Option<String> {
-    let mut bytes = text.bytes();
-    let mut plain = Vec::new();
-    while let Some(byte) = bytes.next() {
-        plain.push(match byte {
-            b'%' => {
-                let mut digit = || char::from(bytes.next()?).to_digit(16);
-                (digit()? * 16 + digit()?) as u8
-            }
-            byte => byte,
-        });
-    }
-    String::from_utf8(plain).ok()
 }

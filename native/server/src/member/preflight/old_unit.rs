@@ -67,7 +67,7 @@ impl OldUnits {
 
     /// The unit that exists to run this process. Any other, such as `cron`, must be left alone.
     fn unit_of(&mut self, pid: i32) -> Option<String> {
-        let unit = systemd::service_of(pid)?;
+        let unit = systemd::service_of(Some(pid))?;
         // An init script has no main process.
         if unit.contains("zookeeper") || systemd::is_main_process(&unit, pid).unwrap_or(false) {
             return Some(unit);
@@ -120,6 +120,8 @@ impl OldUnits {
 /// Such a unit belongs to another ZooKeeper than the one that the check has found.
 fn runs_java(unit: &str) -> bool {
     let (visible, _) = ServerProcess::java();
-    let mut services = visible.iter().map(|java| systemd::service_of(java.pid));
+    let mut services = visible
+        .iter()
+        .map(|java| systemd::service_of(Some(java.pid)));
     services.any(|service| service.as_deref() == Some(unit))
 }

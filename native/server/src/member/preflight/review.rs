@@ -17,6 +17,7 @@ use crate::migration::follower::Follower;
 use crate::migration::live_process;
 use crate::migration::probe::Served;
 use crate::os::address::port_of;
+use crate::os::quoting::{inline, shell_word};
 use crate::os::{Owner, is_same_file};
 use crate::settings::control::StatusPort;
 use crate::settings::zookeeper::losses::{self, Loss};
@@ -172,7 +173,7 @@ impl Review {
         let mut notes = launch.notes;
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
-            let evidence = Vec::from_iter(lines.iter().map(|it| escape(it)));
+            let evidence = Vec::from_iter(lines.iter().map(|it| inline(it)));
             if let Some(service) = &service {
                 let old_unit = units.to_block.as_deref();
                 lines.extend(service.save(&mut settings, &predecessor, &evidence, old_unit)?);
@@ -187,7 +188,7 @@ impl Review {
                     .save(&predecessor, &evidence, path, owner)?;
                 lines.push(format!(
                     "saved: start with `otterkeeper serve --config {}`",
-                    path.display()
+                    shell_word(path.display())
                 ));
             }
             let path = path.display();
@@ -205,7 +206,7 @@ impl Review {
         if self.verbose {
             lines.extend([preview.details, launch.unused_keys].concat());
         }
-        let comments = lines.iter().map(|line| format!("# {}\n", escape(line)));
+        let comments = lines.iter().map(|line| format!("# {}\n", inline(line)));
         Ok(comments.chain([settings.to_toml()]).collect())
     }
 
@@ -320,16 +321,4 @@ fn unverified(why: &str, confirmed: Option<Served>) -> [String; 2] {
             None => "ZooKeeper does not answer `srvr`, so these may not be its files".into(),
         },
     ]
-}
-
-/// Keeps a name from the data from ending its comment, or from controlling a terminal.
-fn escape(line: &str) -> String {
-    let escaped = line.chars().map(|letter| {
-        if letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {
-            letter.escape_default().to_string()
-        } else {
-            letter.to_string()
-        }
-    });
-    escaped.collect()
 }

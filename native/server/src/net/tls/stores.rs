@@ -4,10 +4,9 @@ use core::fmt::Display;
 use std::io;
 use std::path::Path;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use p12_keystore::error::Error as Pkcs12Error;
 use p12_keystore::{KeyStoreEntry, Pkcs12ImportPolicy};
+use pem::Pem;
 use sha1::{Digest, Sha1};
 
 use super::encrypted_key;
@@ -148,24 +147,21 @@ fn is_intact(bytes: &[u8], password: &[u8]) -> bool {
 }
 
 /// The PEM with its encrypted key, if it has one, replaced by the plain key.
-fn decrypted(pem: &[u8], password: Option<&str>) -> Result<Vec<u8>, String> {
-    let text = String::from_utf8_lossy(pem);
-    let Some((before, rest)) = text.split_once("-----BEGIN ENCRYPTED PRIVATE KEY-----") else {
-        return Ok(pem.to_vec());
-    };
+fn decrypted(text: &[u8], password: Option<&str>) -> Result<Vec<u8>, String> {
+    const ENCRYPTED: &str = "ENCRYPTED PRIVATE KEY";
+    if !String::from_utf8_lossy(text).contains(ENCRYPTED) {
+        return Ok(text.to_vec());
+    }
     let damaged = "its PEM data is damaged or incomplete";
-    let (body, after) = rest
-        .split_once("-----END ENCRYPTED PRIVATE KEY-----")
-        .ok_or(damaged)?;
-    let body: String = body.split_whitespace().collect();
-    let der = BASE64_STANDARD.decode(body).map_err(|_| damaged)?;
+    let mut blocks = pem::parse_many(text).map_err(|_| damaged)?;
+    let key = blocks.iter_mut().find(|block| block.tag() == ENCRYPTED);
+    let key = key.ok_or(damaged)?;
     let password = password.ok_or("the key is encrypted, and needs a password")?;
-    let key = encrypted_key::decrypt(&der, password).ok_or(
+    let plain = encrypted_key::decrypt(key.contents(), password).ok_or(
         "the password is wrong, or the key's cipher is not supported: `openssl pkcs8 -topk8` encrypts it with AES",
     )?;
-    Ok([before, &block("PRIVATE KEY", &key), after]
-        .concat()
-        .into_bytes())
+    *key = Pem::new("PRIVATE KEY", plain);
+    Ok(pem::encode_many(&blocks).into_bytes())
 }
 
 fn locked(password: Option<&str>) -> String {
@@ -173,8 +169,7 @@ fn locked(password: Option<&str>) -> String {
 }
 
 fn block(label: &str, der: &[u8]) -> String {
-    let body = BASE64_STANDARD.encode(der);
-    format!("-----BEGIN {label}-----\n{body}\n-----END {label}-----\n")
+    pem::encode(&Pem::new(label, der))
 }
 
 fn named(file: &Path, why: impl Display) -> io::Error {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 
-use super::properties;
+use super::java_properties;
 use crate::os::address::{host_of, is_any};
 use crate::os::unreadable;
 
@@ -40,9 +40,7 @@ impl ClientPorts {
     pub(crate) fn read(path: &Path) -> anyhow::Result<Self> {
         let read = |path: &Path| {
             let bytes = fs::read(path).with_context(|| unreadable(path))?;
-            // Comments may be in Latin-1.
-            let text = String::from_utf8_lossy(&bytes);
-            anyhow::Ok(properties::parse(text.trim_start_matches('\u{FEFF}')))
+            keys(&bytes).with_context(|| unreadable(path))
         };
         let mut values = read(path)?;
         if let Some(dynamic) = values.remove("dynamicConfigFile") {
@@ -53,7 +51,7 @@ impl ClientPorts {
 
     /// Parses a configuration in the format of `/zookeeper/config`.
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        Self::of(&properties::parse(text))
+        Self::of(&keys(text.as_bytes())?)
     }
 
     fn of(values: &BTreeMap<String, String>) -> anyhow::Result<Self> {
@@ -81,6 +79,10 @@ impl ClientPorts {
     pub fn voters(&self) -> impl Iterator<Item = &ServerLine> {
         self.servers.values().filter(|line| !line.is_observer)
     }
+}
+
+fn keys(bytes: &[u8]) -> anyhow::Result<BTreeMap<String, String>> {
+    java_properties::keys(bytes).map_err(|line| anyhow!("line {line}: invalid \\u escape"))
 }
 
 impl ServerLine {

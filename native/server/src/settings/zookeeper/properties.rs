@@ -1,5 +1,5 @@
 //! Java's properties files, as people write them: `key=value`, `key: value` or `key value`. This is
-//! how 0.1.2 read `zoo.cfg`. For the addresses that a mirror needs, it agrees with Java.
+//! how 0.1.2 read `zoo.cfg`.
 
 use std::collections::BTreeMap;
 

@@ -8,7 +8,6 @@ pub mod control;
 mod draft;
 mod image;
 mod jaas;
-mod java_properties;
 mod jvm;
 mod kerberos;
 mod keys;

@@ -90,7 +90,9 @@ impl Frozen {
 }
 
 /// Whether an entry names a user without the password's hash, as clients see it that may not change the ACL.
-fn is_hidden(entry: &Acl) -> bool {
+/// Whether an entry looks as if its password hash had been left out.
+#[must_use]
+pub fn is_hidden(entry: &Acl) -> bool {
     entry.scheme == "digest" && entry.id.ends_with(":x")
 }
 

@@ -1,20 +1,23 @@
 //! The address of a znode in the page: `#/znodes/a/b`.
 
-use super::value::hex_byte;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 /// The address of the browser itself.
 pub const BROWSER: &str = "#/znodes";
 
-/// Escapes all that a browser might rewrite, or that a chat might take for the end of a link.
+/// All that a browser might rewrite, or that a chat might take for the end of a link.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'/')
+    .remove(b'-')
+    .remove(b'_')
+    .remove(b'.')
+    .remove(b'~')
+    .remove(b':')
+    .remove(b'=')
+    .remove(b'@');
+
 pub fn address(path: &str) -> String {
-    let mut address = BROWSER.to_owned();
-    for byte in path.bytes() {
-        match byte.is_ascii_alphanumeric() || b"/-_.~:=@".contains(&byte) {
-            true => address.push(byte.into()),
-            false => address += &format!("%{byte:02X}"),
-        }
-    }
-    address
+    format!("{BROWSER}{}", utf8_percent_encode(path, ESCAPED))
 }
 
 /// The path that an address names, valid or not; `None` if the address is not the browser's.
@@ -23,18 +26,8 @@ pub(super) fn path(address: &str) -> Option<String> {
     if !escaped.is_empty() && !escaped.starts_with('/') {
         return None;
     }
-    let mut parts = escaped
-        .trim_matches('/')
-        .as_bytes()
-        .split(|byte| *byte == b'%');
-    let mut bytes = [b"/", parts.next()?].concat();
-    for part in parts {
-        // A percent sign that was typed by hand may stand for itself.
-        let (byte, rest) = hex_byte(part).map_or((b'%', part), |byte| (byte, &part[2..]));
-        bytes.push(byte);
-        bytes.extend(rest);
-    }
-    Some(String::from_utf8_lossy(&bytes).into_owned())
+    let below_root = percent_decode_str(escaped.trim_matches('/'));
+    Some(format!("/{}", below_root.decode_utf8_lossy()))
 }
 
 #[cfg(test)]

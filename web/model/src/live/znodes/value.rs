@@ -81,7 +81,7 @@ impl Notation {
 }
 
 /// The byte that two hexadecimal digits stand for.
-pub(super) fn hex_byte(pair: &[u8]) -> Option<u8> {
+fn hex_byte(pair: &[u8]) -> Option<u8> {
     let digit = |place: usize| char::from(*pair.get(place)?).to_digit(16);
     u8::try_from(digit(0)? * 16 + digit(1)?).ok()
 }

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use super::ZooServer;
 use super::server_line::ServerLine;
-use super::{ZooServer, java_properties};
 use crate::os::process::ServerProcess;
+use crate::settings::zookeeper::java_properties::keys;
 
 /// What the process's own files say, whatever the operator has passed to the check.
 pub(crate) struct Placement {
@@ -62,11 +63,6 @@ impl Placement {
             values: all.into_values().collect(),
         })
     }
-}
-
-fn keys(bytes: &[u8]) -> Result<BTreeMap<String, String>, usize> {
-    let entries = java_properties::parse(bytes)?.into_iter();
-    Ok(entries.map(|(_, key, value)| (key, value)).collect())
 }
 
 fn server_lines(keys: &BTreeMap<String, String>) -> BTreeMap<u64, ServerLine> {

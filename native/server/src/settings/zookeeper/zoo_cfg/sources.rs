@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{anyhow, bail};
 
 use super::draft::{Draft, Entry, Surroundings};
-use super::{image, java_properties, latin1};
+use super::{image, latin1};
+use crate::settings::zookeeper::java_properties;
 use crate::settings::zookeeper::properties;
 use crate::storage::identity::Identity;
 

@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 const BLANKS: [char; 3] = [' ', '\t', '\x0c'];
 
 /// The keys and values in their order, each with the line on which it begins.
@@ -35,6 +37,12 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Vec<(usize, String, String)>, usize>
         whole.clear();
     }
     Ok(entries)
+}
+
+/// The values by their keys. The last value of a key counts.
+pub(super) fn keys(bytes: &[u8]) -> Result<BTreeMap<String, String>, usize> {
+    let entries = parse(bytes)?.into_iter();
+    Ok(entries.map(|(_, key, value)| (key, value)).collect())
 }
 
 fn split(line: &str) -> (&str, &str) {
