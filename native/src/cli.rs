@@ -85,9 +85,11 @@ enum Command {
     Version,
 }
 
-/// Runs the command of this process. Exit codes: 0 success, 1 failure, 2 invalid arguments, 3 no server can
-/// be reached.
+/// Runs the command of this process. `docs/cli.md` lists the exit codes.
 pub fn main() -> ExitCode {
+    if let Some(code) = coordination::job::guardian::run_if_chosen() {
+        return code;
+    }
     completions::answer(Cli::command);
     // Arguments that are not valid UTF-8 go to clap, which reports the first of them.
     let words = std::env::args_os().map(std::ffi::OsString::into_string);
@@ -124,6 +126,9 @@ pub fn main() -> ExitCode {
                 command,
             } = *online;
             remote.may_read_old = command.only_reads();
+            if command.is_listing() {
+                remote = remote.for_listing();
+            }
             let command = command.prepare(StandardInput::Data);
             remote.run_with(command, async |session, command| command.run(session).await)
         }
@@ -152,9 +157,9 @@ pub fn main() -> ExitCode {
         }
     };
     let code = match outcome {
-        Ok(ExitCode::SUCCESS) if let Some(error) = output_error() => {
+        Ok(ExitCode::SUCCESS) if let Some((error, code)) = output_error() => {
             print_error(&format!("cannot write to standard output: {error}"));
-            ExitCode::FAILURE
+            ExitCode::from(*code)
         }
         Ok(code) => code,
         Err(error) => {

@@ -224,3 +224,95 @@ fn an_export_needs_the_right_to_read() {
         );
     }
 }
+
+#[test]
+fn an_import_changes_nothing_that_someone_has_set() {
+    let (from, to) = (Line::new(), Line::new());
+    let import = |file: &str, flags: &[&str]| {
+        let words = [&["import", "--auth=digest:ops:a", "-"], flags].concat();
+        let (code, _, complaint) = to.feed(&words, file.as_bytes());
+        (code.unwrap(), complaint)
+    };
+    let root = || [to.run(&["get", "/"]), to.run(&["acl", "get", "/"])];
+    from.run(&["create", "/app"]);
+    from.run(&["set", "/", ""]);
+    let plain = from.run(&["export"]);
+    from.run(&["set", "/", "test"]);
+    let with_root = from.run(&["export"]);
+    to.run(&["set", "/", "production"]);
+    to.run(&[
+        "setAcl",
+        "/",
+        "world:anyone:r,auth::cdrwa",
+        "--auth=digest:ops:a",
+    ]);
+    let before = root();
+
+    let (code, complaint) = import(&with_root, &[]);
+    assert!(
+        code == 1 && complaint.contains("/ has other data"),
+        "{complaint}"
+    );
+    assert_eq!(import(&plain, &[]), (0, String::new()));
+    assert_eq!(root(), before);
+    assert_eq!(import(&with_root, &["--overwrite"]).0, 0);
+    assert_eq!(root(), ["test\n", "world:anyone:cdrwa\n"]);
+
+    from.run(&["quota", "set", "-n5", "/app"]);
+    to.run(&["quota", "set", "-n9", "--allow-missing", "/copy"]);
+    let (code, complaint) = import(&from.run(&["export", "/app"]), &["--to=/copy"]);
+    assert!(
+        code == 1 && complaint.contains("another quota"),
+        "{complaint}"
+    );
+
+    let untouched = Line::new();
+    assert_eq!(
+        untouched.feed(&["import", "-"], with_root.as_bytes()).0,
+        Some(0)
+    );
+    assert!(untouched.run(&["get", "-s", "/"]).starts_with("test\n"));
+}
+
+#[test]
+fn a_copy_fails_if_it_would_lose_a_hash_a_counter_or_a_ttl() {
+    let line = Line::new();
+    let ann = "--auth=digest:ann:a";
+    let refused = |file: &str, flags: &[&str], why: &str| {
+        let words = [&["import", "-"], flags].concat();
+        let (code, _, complaint) = line.feed(&words, file.as_bytes());
+        assert!(code == Some(1) && complaint.contains(why), "{complaint}");
+        let mut words = [&words[..], &["--allow-incomplete", ann]].concat();
+        words.extend((!flags.contains(&"--overwrite")).then_some("--overwrite"));
+        line.feed(&words, file.as_bytes()).0
+    };
+    line.run(&["create", "/own", "x", "world:anyone:r,auth::cdrwa", ann]);
+    let masked = line.run(&["export", "/own"]);
+    assert_eq!(refused(&masked, &["--to=/a"], "password hashes"), Some(1));
+    line.fails(&["stat", "/a"], 1);
+
+    line.run(&["create", "-s", "/own/n-", ann]);
+    line.run(&["delete", "/own/n-0000000000", ann]);
+    let counted = line.run(&["export", "/own", ann]);
+    assert_eq!(refused(&counted, &["--to=/b"], "names may repeat"), Some(0));
+    let far = counted.replace("\"children_made\":1", "\"children_made\":20000000");
+    assert_eq!(
+        refused(&far, &["--to=/c", "--unverified"], "above"),
+        Some(0)
+    );
+
+    line.run(&["create", "-t1h", "/ttl"]);
+    line.run(&["create", "/d"]);
+    let ttl = line.run(&["export", "/ttl"]);
+    assert_eq!(refused(&ttl, &["--to=/d", "--overwrite"], "TTL"), Some(0));
+    assert_eq!(
+        line.feed(&["import", "--overwrite", "-"], ttl.as_bytes()).0,
+        Some(0)
+    );
+
+    let (line, folder) = (Line::new(), temp_folder());
+    line.run(&["create", "-t1h", "/ttl"]);
+    let export = ["export", "--zookeeper", folder.path().to_str().unwrap()];
+    assert!(line.fails(&export, 1).contains("extendedTypesEnabled"));
+    line.run(&[&export[..], &["--allow-ttl"]].concat());
+}

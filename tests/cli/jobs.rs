@@ -145,12 +145,6 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
     assert_eq!(code, Some(3));
     assert!(Duration::from_secs(1) <= began.elapsed());
 
-    // The system ends the command of a process that is killed.
-    let child = bench.start(&["lock", "b", "--", "sh", "-c", WORK]);
-    bench.begins();
-    end(child, Signal::KILL);
-    assert!(bench.has_ended(), "the command goes on after SIGKILL");
-
     // `nohup` keeps the command and its lock when the terminal closes.
     let mut nohup = Command::new("sh");
     let lock = format!("trap '' HUP; exec \"$0\" lock c -- sh -c '{WORK}'");
@@ -243,11 +237,7 @@ fn an_entry_goes_back_when_the_whole_group_is_told_to_stop() {
         let own = child.id().to_string();
         wait_until("it pauses", || state(&own), |it| it.contains(") T "));
         kill_process_group(Pid::from_child(&child), stop).expect("the group exists");
-        wait_until(
-            "the work exits",
-            || state(work.trim()),
-            |it| it.contains(") Z "),
-        );
+        wait_until("the work exits", || state(work.trim()), String::is_empty);
         assert_eq!(child.end_with(Signal::CONT).code(), Some(code.max(1)));
         assert!(bench.has_ended());
         assert_eq!(bench.list("/queues/jobs/entries").len(), 1, "{stop:?}");
@@ -466,4 +456,72 @@ fn a_server_uses_no_huge_pages_but_a_job_may() {
         ])
         .status();
     assert!(job.unwrap().success());
+}
+
+#[test]
+fn processes_that_the_command_has_not_started_are_neither_awaited_nor_signalled() {
+    if skip_unless_linux("subreapers") {
+        return;
+    }
+    let bench = Bench::new();
+    assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
+    // The helper's orphan ends when the folder is removed.
+    let helper = "(sleep 0.2; while echo >>$WORK_FILE; do sleep 0.05; done &) &";
+    for (words, command, code) in [
+        ("lock a", "true", 0),
+        ("queue take jobs", "true", 0),
+        ("service register a h:1", "true", 0),
+        ("elect a", "sh -c 'sleep 1; kill -KILL $$'", 137),
+    ] {
+        let helper = if code == 0 { "" } else { helper };
+        let script = format!("{helper} exec \"$0\" {words} -- {command} > >(cat) 2> >(cat)");
+        let mut child = bench.spawn(Command::new("bash").args(["-c", &script]).arg(binary()));
+        assert_eq!(child.ends().code(), Some(code), "{words}");
+    }
+    bench.goes_on();
+}
+
+#[test]
+fn a_job_in_the_background_of_a_script_ignores_ctrl_c() {
+    let bench = Bench::new();
+    let lock = format!("trap '' INT QUIT; exec \"$0\" lock a -- sh -c '{WORK}'");
+    let child = bench.spawn(Command::new("sh").args(["-c", &lock]).arg(binary()));
+    bench.begins();
+    for ignored in [Signal::INT, Signal::QUIT] {
+        signal(child.id(), ignored);
+        bench.goes_on();
+    }
+    assert_eq!(end(child, Signal::TERM), Some(128 + Signal::TERM.as_raw()));
+}
+
+#[test]
+fn the_command_of_a_watch_ends_with_it_and_may_clean_up() {
+    if skip_unless_linux("subreapers") {
+        return;
+    }
+    let bench = Bench::new();
+    let cleaned = bench.file.with_extension("clean");
+    let script = format!("trap 'sleep 0.2; touch $WORK_FILE.clean; exit' TERM; ({WORK}) & wait");
+    for (words, stop) in [
+        (&["settings", "watch", "a"][..], Signal::TERM),
+        (&["watch", "/b"], Signal::USR1),
+        (&["settings", "watch", "a"], Signal::KILL),
+    ] {
+        let child = bench.start_watching(&[words, &["--", "sh", "-c", &script]].concat());
+        if words[0] == "watch" {
+            assert_eq!(bench.run(&["create", "/b"]), Some(0));
+        }
+        bench.begins();
+        if end(child, stop) != Some(0) {
+            assert_eq!(stop, Signal::KILL);
+            wait_until("its guardian ends it", || cleaned.exists(), |is| *is);
+        }
+        fs::remove_file(&cleaned).expect("the trap has run");
+        assert!(bench.has_ended(), "{words:?}");
+    }
+
+    let server = "while echo >>$WORK_FILE; do sleep 0.05; done &";
+    let once = ["settings", "watch", "-n1", "a", "--", "sh", "-c", server];
+    assert_eq!(bench.run(&once), Some(0));
+    bench.goes_on();
 }

@@ -53,6 +53,9 @@ enum Event {
     Signal(&'static str),
     LostSession(Stderr),
     DeletedZnode,
+    /// SIGKILL for the wrapper's whole process group.
+    KilledGroup,
+    KilledGuardian,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -77,6 +80,9 @@ fn rows() -> Vec<Row> {
     let (terminal, no_terminal) = (&BOTH[..1], &BOTH[1..]);
     let mut events = vec![
         (Event::LongSuspension, BOTH),
+        (Event::Signal("KILL"), BOTH),
+        (Event::Signal("STOP"), no_terminal),
+        (Event::KilledGroup, no_terminal),
         (Event::LostSession(Stderr::Open), BOTH),
         (Event::LostSession(Stderr::ClosedPipe), no_terminal),
         (Event::LostSession(Stderr::FullPipe), no_terminal),
@@ -86,6 +92,7 @@ fn rows() -> Vec<Row> {
         (Event::CtrlBackslash, terminal),
         (Event::ClosedTerminal, terminal),
         (Event::DeletedZnode, no_terminal),
+        (Event::KilledGuardian, no_terminal),
     ];
     events.extend(FATAL_SIGNALS.map(|name| (Event::Signal(name), no_terminal)));
     events.extend(["TERM", "USR1"].map(|name| (Event::Signal(name), terminal)));
@@ -124,7 +131,10 @@ fn rows() -> Vec<Row> {
 fn has_reference(row: Row) -> bool {
     let is_comparable = match row.event {
         Event::BriefSuspension | Event::LostSession(_) | Event::DeletedZnode => false,
-        Event::Signal(name) => !row.has_terminal && matches!(name, "TERM" | "USR1"),
+        Event::Signal(name) => {
+            !row.has_terminal && matches!(name, "TERM" | "USR1" | "KILL" | "STOP")
+        }
+        Event::KilledGroup => true,
         _ => row.has_terminal,
     };
     is_comparable && row.job != Job::Orphan
@@ -152,8 +162,8 @@ fn play(row: Row, scene: &mut Scene) -> String {
     assert!(successor.ends().success());
     let seen = scene.state_seen_by(&successor);
     match row.event {
-        Event::LongSuspension => {
-            assert_eq!(seen, State::Stopped);
+        Event::LongSuspension | Event::Signal("STOP") => {
+            assert_eq!(seen, State::Gone);
             scene.resume();
         }
         // The second client hears of this as early as the first.
@@ -162,7 +172,12 @@ fn play(row: Row, scene: &mut Scene) -> String {
     }
     scene.wait_for_wrapper();
     assert_eq!(scene.worker(), State::Gone);
-    if let Event::LongSuspension | Event::LostSession(_) | Event::DeletedZnode = row.event {
+    if let Event::LongSuspension
+    | Event::Signal("STOP")
+    | Event::LostSession(_)
+    | Event::DeletedZnode
+    | Event::KilledGuardian = row.event
+    {
         assert_eq!(scene.code_in_next_step(), Some(125));
     }
     format!("worker {seen:?}, lock passed on")

@@ -379,3 +379,54 @@ fn colours_only_where_they_are_wanted() {
         );
     }
 }
+
+#[test]
+fn a_completed_name_stays_one_word() {
+    if skip_unless_linux("a recent bash") {
+        return;
+    }
+    let (cluster, folder) = (Cluster::start(1), temp_folder());
+    let server: &str = &cluster.member(0).http;
+    std::os::unix::fs::symlink(binary(), folder.path().join("otterkeeper")).unwrap();
+    let mut bash = Command::new("bash");
+    bash.args(["--norc", "--noprofile"])
+        .current_dir(&folder)
+        .envs([
+            ("OTTERKEEPER_SERVER", server),
+            ("HISTFILE", "/dev/null"),
+            ("PS1", "ready>"),
+        ]);
+    let mut bash = Terminal::run(bash);
+    bash.press("PATH=.:$PATH; source <(otterkeeper completions bash)\r");
+    let mut own = Terminal::open(server, folder.path());
+    own.shows(READY);
+    let names = [
+        "a;touch ran",
+        "$(touch ran)",
+        "<default>",
+        "it's a:b=c&d",
+        "* \"!x",
+    ];
+    for (number, name) in names.into_iter().enumerate() {
+        let data = format!("data-{number}");
+        let path = format!("/{number}/{name}-end");
+        assert!(
+            otterkeeper(&["create", "-p", &path, &data, "--server", server])
+                .status
+                .success()
+        );
+        for (terminal, program) in [(&mut bash, "otterkeeper "), (&mut own, "")] {
+            terminal.press(&format!("{program}get /{number}/"));
+            // Completion gives up when the server is slow.
+            let complete = || {
+                terminal.press(TAB);
+                terminal.appears("-end", Duration::from_secs(5))
+            };
+            wait_until("the name is completed", complete, Option::is_some);
+            terminal.press(ENTER);
+            terminal.shows(&data);
+            terminal.shows(READY);
+        }
+    }
+    assert!(!folder.path().join("ran").exists());
+}

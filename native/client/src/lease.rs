@@ -31,6 +31,14 @@ impl Lease {
         Duration::from_micros(stop_by.saturating_sub(steady_time()))
     }
 
+    /// When the certainty ends, and when a holder must have stopped, as values of [`steady_time`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn deadlines(&self) -> (u64, u64) {
+        let load = |deadline: &AtomicU64| deadline.load(Ordering::Relaxed);
+        (load(&self.0.certain_until), load(&self.0.stop_by))
+    }
+
     pub(crate) fn renew(&self, certain_until: u64, stop_by: u64) {
         self.0.stop_by.store(stop_by, Ordering::Relaxed);
         self.0.certain_until.store(certain_until, Ordering::Relaxed);

@@ -3,7 +3,7 @@
 pub(crate) mod elect;
 pub(crate) mod group;
 pub(crate) mod hook;
-mod job;
+pub(crate) mod job;
 pub(crate) mod leader;
 pub(crate) mod lock;
 mod options;

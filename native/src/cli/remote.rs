@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use otterkeeper_client::{Acl, Client, ClientError, ConnectOptions};
-use otterkeeper_node::request::Request;
+use otterkeeper_node::request::{Error, Request};
 use otterkeeper_node::service::path::MIRROR;
 use serde_json::json;
 
@@ -22,7 +22,7 @@ use self::protection::Access;
 pub(crate) use self::session::{Session, first_failure, name};
 use super::args::time_spans::or_milliseconds;
 use super::args::values::server;
-use super::console::failure::{FAILED, Failure, MISUSED, UNREACHABLE};
+use super::console::failure::{FAILED, Failure, MISUSED, UNKNOWN, UNREACHABLE, code_of};
 use super::console::print::errln;
 use super::console::signals::end_by;
 use super::console::terminal::{print_error, stdout};
@@ -83,6 +83,20 @@ pub(crate) struct Remote {
     /// The ACL of the znodes that recipes create.
     #[arg(skip)]
     pub(crate) default_acl: Option<Vec<Acl>>,
+    #[arg(skip)]
+    pub(crate) output: Output,
+}
+
+/// What a command prints, which decides what happens if that cannot be written.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Output {
+    /// An account of its work. The work goes on without it, and decides the exit code.
+    #[default]
+    Report,
+    /// All that it is asked for. If the reader leaves, the command ends with success.
+    Listing,
+    /// Data that it deletes afterwards. The command fails instead.
+    OnlyCopy,
 }
 
 /// Credentials of the client.
@@ -96,6 +110,11 @@ impl Remote {
     /// Marks the command as one that only reads.
     pub(crate) const fn for_reading(mut self) -> Self {
         self.may_read_old = true;
+        self.for_listing()
+    }
+
+    pub(crate) const fn for_listing(mut self) -> Self {
+        self.output = Output::Listing;
         self
     }
 
@@ -118,7 +137,7 @@ impl Remote {
         });
         Ok(match outcome {
             Ok(()) => ExitCode::SUCCESS,
-            Err(failure) => self.report(&failure),
+            Err(failure) => self.report(&failure).into(),
         })
     }
 
@@ -131,7 +150,7 @@ impl Remote {
     ) -> anyhow::Result<ExitCode> {
         match input {
             Ok(input) => self.run(async |session| work(session, input).await),
-            Err(failure) => Ok(self.report(&failure)),
+            Err(failure) => Ok(self.report(&failure).into()),
         }
     }
 
@@ -190,34 +209,41 @@ impl Remote {
         Ok(client)
     }
 
-    fn report(&self, failure: &Failure) -> ExitCode {
+    /// Prints a failure unless that is done, and returns its exit code.
+    fn report(&self, failure: &Failure) -> u8 {
         match failure {
-            Failure::Answered { .. } => ExitCode::from(FAILED),
+            Failure::Answered { error } => code_of(*error),
             Failure::Refused { error, path } => {
                 self.print_failure(error.name(), &explain(*error, path));
-                ExitCode::from(FAILED)
+                code_of(*error)
             }
-            Failure::Reported(code) => ExitCode::from(*code),
+            Failure::Reported(code) => *code,
             Failure::Interrupted(signal) => end_by(*signal),
             Failure::Usage(why) => {
                 print_error(why);
-                ExitCode::from(MISUSED)
+                MISUSED
             }
             Failure::Connect(error) => {
                 self.print_failure("UNREACHABLE", &explain_connect(error));
-                ExitCode::from(UNREACHABLE)
+                UNREACHABLE
+            }
+            Failure::Client(error @ ClientError::OutcomeUnknown(_)) => {
+                self.print_failure(Error::OutcomeUnknown.name(), &error.to_string());
+                UNKNOWN
             }
             Failure::Client(error) => {
                 self.print_failure("CONNECTION_LOST", &error.to_string());
-                ExitCode::from(FAILED)
+                FAILED
             }
-            // The reader of the output has stopped early, as in `ls -R / | head`.
-            Failure::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => {
-                ExitCode::SUCCESS
+            // The reader has stopped early, as in `ls -R / | head`.
+            Failure::Output(error)
+                if error.kind() == io::ErrorKind::BrokenPipe && self.output == Output::Listing =>
+            {
+                0
             }
             Failure::Output(error) => {
                 print_error(&format!("cannot write to standard output: {error}"));
-                ExitCode::from(FAILED)
+                FAILED
             }
         }
     }

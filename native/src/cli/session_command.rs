@@ -72,6 +72,20 @@ impl SessionCommand {
         )
     }
 
+    /// Whether the command only prints, so that its reader may leave early.
+    pub(crate) const fn is_listing(&self) -> bool {
+        match self {
+            // Its exit code is a result too.
+            Self::Diff(_) => false,
+            Self::GetAllChildrenNumber(_)
+            | Self::GetEphemerals(_)
+            | Self::Config(_)
+            | Self::Explain(_)
+            | Self::Whoami(_) => true,
+            _ => self.only_reads(),
+        }
+    }
+
     /// Reads the command's files and standard input. That can block for longer than a session
     /// lasts, so it must not happen on the thread of one.
     pub(crate) fn prepare(mut self, input: StandardInput) -> Result<Prepared, Failure> {

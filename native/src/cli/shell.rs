@@ -11,13 +11,14 @@ use clap::{CommandFactory, Parser};
 use otterkeeper_client::SessionEvent;
 use otterkeeper_node::base::words::split;
 use otterkeeper_node::request::{Request, WatchKind, WatchMode};
+use otterkeeper_server::os::text_file::text_of;
 use tokio::task::spawn_blocking;
 
 use self::line_reader::{Terminal, Typed};
 use super::args::misused::in_a_line;
 use super::args::payload::StandardInput;
 use super::args::values::{server, znode};
-use super::console::failure::Failure;
+use super::console::failure::{FAILED, Failure, UNKNOWN};
 use super::console::print::errln;
 use super::remote::{Remote, Session};
 use super::session_command::{SessionCommand, with_dashes};
@@ -94,7 +95,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         let mut shell = Shell {
             typed: Vec::new(),
             watches_muted: false,
-            failed: false,
+            code: 0,
             closed: false,
         };
         let commands = ShellCommand::command();
@@ -128,7 +129,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 Some(Typed::InvalidUtf8) => {
                     shell.fail(
                         session,
-                        &Failure::Usage("skipped a line that is not valid UTF-8".into()),
+                        Failure::Usage("skipped a line that is not valid UTF-8".into()),
                     );
                     terminal.go_on();
                 }
@@ -140,10 +141,10 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 }
             }
         }
-        match shell.failed && !io::stdin().is_terminal() {
-            true => Err(Failure::Reported(1)),
-            false => Ok(()),
+        if shell.code == 0 || io::stdin().is_terminal() {
+            return Ok(());
         }
+        Err(Failure::Reported(shell.code))
     })
 }
 
@@ -151,8 +152,8 @@ struct Shell {
     typed: Vec<String>,
     /// Whether watch events are ignored.
     watches_muted: bool,
-    /// Whether any line has failed.
-    failed: bool,
+    /// The exit code of the lines so far.
+    code: u8,
     /// Whether `close` has closed the session.
     closed: bool,
 }
@@ -161,7 +162,7 @@ impl Shell {
     /// Runs a line. Returns true if the shell should end.
     async fn line(&mut self, session: &mut Session<'_>, line: &str) -> bool {
         // A script may start with a byte-order mark.
-        let line = line.trim_start_matches('\u{feff}').trim();
+        let line = text_of(line.as_bytes()).unwrap_or(line).trim_ascii();
         if line.is_empty() || line.starts_with('#') {
             return false;
         }
@@ -175,7 +176,7 @@ impl Shell {
             .is_some_and(|command| outside::COMMANDS.contains(&&**command))
         {
             if let Err(failure) = outside::run(session, &words).await {
-                self.fail(session, &failure);
+                self.fail(session, failure);
             }
             return false;
         }
@@ -198,14 +199,17 @@ impl Shell {
             Err(failure) => Err(failure),
         };
         if let Err(failure) = outcome {
-            self.fail(session, &failure);
+            self.fail(session, failure);
         }
         false
     }
 
-    fn fail(&mut self, session: &Session<'_>, failure: &Failure) {
-        self.failed |= !matches!(failure, Failure::Reported(0));
-        session.report(failure);
+    fn fail(&mut self, session: &Session<'_>, failure: Failure) {
+        self.code = match session.report(failure) {
+            0 => self.code,
+            UNKNOWN => UNKNOWN,
+            _ => self.code.max(FAILED),
+        };
     }
 
     async fn run(&mut self, session: &mut Session<'_>, line: ShellCommand) -> Result<(), Failure> {

@@ -104,8 +104,11 @@ impl Scene {
         };
         // After a loss, SIGKILL must not wait for --kill-after.
         let options = match event {
-            Event::LongSuspension | Event::LostSession(_) => "--session-timeout 6s --kill-after 9m",
-            Event::DeletedZnode => "--session-timeout 10m --kill-after 9m",
+            Event::LongSuspension
+            | Event::LostSession(_)
+            | Event::Signal("KILL" | "STOP")
+            | Event::KilledGroup => "--session-timeout 6s --kill-after 9m",
+            Event::DeletedZnode | Event::KilledGuardian => "--session-timeout 10m --kill-after 9m",
             _ => "--session-timeout 10m --kill-after 500ms",
         };
         let wrapper = match self.row.wrapper {
@@ -118,7 +121,8 @@ impl Scene {
         };
         let script = format!(
             "ulimit -c 0; echo $$ >shell
-             sh -c 'echo $$ >wrapper; exec \"$@\"' - {wrapper} {command}
+             sh -c 'echo $$ >wrapper; exec \"$@\"' - {wrapper} \\
+               sh -c 'echo $PPID >guardian; exec \"$@\"' - {command}
              echo $? >next-step"
         );
         let read = if job == Job::ReadsTerminal { READ } else { ":" };
@@ -201,6 +205,8 @@ impl Scene {
             Event::BriefSuspension | Event::LongSuspension => self.signal_wrapper("TSTP"),
             Event::ClosedTerminal => self.keyboard = None,
             Event::Signal(name) => self.signal_wrapper(name),
+            Event::KilledGroup => self.run("kill -s KILL -- -$(cat shell)"),
+            Event::KilledGuardian => self.run("kill -s KILL $(cat guardian)"),
             Event::LostSession(_) => self.relay.close(),
             Event::DeletedZnode => {
                 let is_queue = self.row.wrapper == Wrapper::Take;

@@ -130,6 +130,7 @@ fn every_znode_comes_over_and_goes_back() {
     let credentials = cluster.credentials();
     let export = [
         "export",
+        "--allow-ttl",
         "--zookeeper",
         &back.display().to_string(),
         &format!("--admin-token=@{}", credentials.path("token")),

@@ -98,6 +98,7 @@ fn shellcheck(what: &str) -> Result<()> {
         "deploy/helm/otterkeeper/files/check-size.sh",
         "deploy/helm/otterkeeper/files/hook.sh",
         "deploy/helm/otterkeeper/files/serve.sh",
+        "native/src/cli/tools/completions.bash",
         "tests/zookeeper/deployments/pki.sh",
         "tests/security/key_stores/make.sh",
     ];

@@ -4,46 +4,73 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-/// Splits a line into words as zkCli does: a quote keeps blanks together only at the beginning of a word, and within a
-/// word quotes and backslashes are data, so that JSON can be pasted. Beyond zkCli, a backslash quotes a blank and, within
-/// double quotes, a double quote.
+/// Whether a character separates words. As in zkCli, only those of ASCII do.
+const fn is_blank(letter: char) -> bool {
+    matches!(letter, ' ' | '\t'..='\r')
+}
+
+/// Splits a line into words as zkCli does: a quote keeps blanks together only at the beginning of a
+/// word, and within a word quotes and backslashes are data, so that JSON can be pasted. Beyond
+/// zkCli, a backslash quotes a blank and, within double quotes, a double quote.
 ///
 /// # Errors
 /// If a quote is not closed.
 pub fn split(line: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
-    let mut letters = line.trim_start().chars().peekable();
-    while letters.peek().is_some() {
-        let mut word = String::new();
-        if let Some(quote) = letters.next_if(|letter| matches!(letter, '"' | '\'')) {
-            loop {
-                match letters.next() {
-                    None => return Err(format!("missing closing quote ({quote})")),
-                    Some(letter) if letter == quote => break,
-                    Some('\\') if quote == '"' => {
-                        word.push(letters.next_if_eq(&'"').unwrap_or('\\'));
-                    }
-                    Some(letter) => word.push(letter),
-                }
-            }
-        }
-        while let Some(letter) = letters.next_if(|letter| !letter.is_whitespace()) {
-            let blank = match letter {
-                '\\' => letters.next_if(|letter| letter.is_whitespace()),
-                _ => None,
-            };
-            word.push(blank.unwrap_or(letter));
-        }
+    let mut rest = line.trim_start_matches(is_blank);
+    while !rest.is_empty() {
+        let (word, after) = first_word(rest);
         words.push(word);
-        while letters.next_if(|letter| letter.is_whitespace()).is_some() {}
+        let after = after.map_err(|quote| format!("missing closing quote ({quote})"))?;
+        rest = after.trim_start_matches(is_blank);
     }
     Ok(words)
+}
+
+/// The word that is being typed at the end of a line, and the offset at which it begins.
+#[must_use]
+pub fn last_word(line: &str) -> (usize, String) {
+    let mut rest = line;
+    loop {
+        rest = rest.trim_start_matches(is_blank);
+        match first_word(rest) {
+            (word, Ok("") | Err(_)) => return (line.len() - rest.len(), word),
+            (_, Ok(after)) => rest = after,
+        }
+    }
+}
+
+/// The word at the start of a text, and either the rest or the quote that is not closed.
+fn first_word(text: &str) -> (String, Result<&str, char>) {
+    let mut word = String::new();
+    let mut letters = text.chars();
+    if let Some(quote @ ('"' | '\'')) = text.chars().next() {
+        letters.next();
+        loop {
+            match letters.next() {
+                None => return (word, Err(quote)),
+                Some(letter) if letter == quote => break,
+                Some('\\') if quote == '"' && letters.as_str().starts_with('"') => {
+                    word.extend(letters.next());
+                }
+                Some(letter) => word.push(letter),
+            }
+        }
+    }
+    loop {
+        let rest = letters.as_str();
+        match letters.next() {
+            Some('\\') if letters.as_str().starts_with(is_blank) => word.extend(letters.next()),
+            Some(letter) if !is_blank(letter) => word.push(letter),
+            _ => return (word, Ok(rest)),
+        }
+    }
 }
 
 /// Writes a word so that [`split`] gives it back.
 #[must_use]
 pub fn quoted(word: &str) -> String {
-    let is_special = |letter: char| letter.is_whitespace() || matches!(letter, '"' | '\'' | '\\');
+    let is_special = |letter: char| is_blank(letter) || matches!(letter, '"' | '\'' | '\\');
     if !word.is_empty() && !word.contains(is_special) {
         return word.into();
     }
@@ -53,7 +80,7 @@ pub fn quoted(word: &str) -> String {
     // After a closing quote, only blanks have a meaning.
     let mut escaped = String::from("''");
     for letter in word.chars() {
-        escaped.extend(letter.is_whitespace().then_some('\\'));
+        escaped.extend(is_blank(letter).then_some('\\'));
         escaped.push(letter);
     }
     escaped
@@ -92,5 +119,20 @@ mod tests {
             assert_eq!(words(&format!("set /a {data}")), Ok(expected));
         }
         assert_eq!(words("set /a 'x"), Err(()));
+        check("\u{3000}a\u{a0}b\u{b}c", &["\u{3000}a\u{a0}b", "c"]);
+    }
+
+    #[test]
+    fn the_last_word_may_be_unfinished() {
+        for (line, start, word) in [
+            ("", 0, ""),
+            ("get ", 4, ""),
+            ("get /a", 4, "/a"),
+            (r"get /a\ b", 4, "/a b"),
+            ("get '/a b", 4, "/a b"),
+            ("get '/a b'/c", 4, "/a b/c"),
+        ] {
+            assert_eq!(last_word(line), (start, word.into()), "{line}");
+        }
     }
 }

@@ -2,10 +2,10 @@
 
 use otterkeeper_node::request::{ReadKind, Response};
 use otterkeeper_node::service::acl;
+use otterkeeper_server::os::quoting::without_line_ends;
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
-use crate::cli::console::terminal::inline;
 use crate::cli::remote::Session;
 
 /// Show the ACL of a znode.
@@ -22,7 +22,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let read = session.read(ReadKind::Acl, &args.path, false);
     if let Response::Acl { acl, stat } = read.await? {
         for entry in acl.chunks(1) {
-            session.print(inline(&acl::text(entry)))?;
+            session.print(without_line_ends(&acl::text(entry)))?;
         }
         if args.stat {
             session.print_stat(&stat)?;

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use otterkeeper_node::request::{Acl, CreateMode, Error, Op, ReadKind, Request, Response};
 use otterkeeper_node::service::path;
 use otterkeeper_node::service::quota::{Limits, Usage, limits_path, of_limits, stats_path};
+use otterkeeper_server::os::quoting::shell_word;
 
 use serde_json::json;
 
@@ -179,7 +180,8 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
             false => "below",
         };
         return Err(Failure::Usage(format!(
-            "{other} {place} {path} has a quota, and quotas cannot be nested; remove it with `delquota {other}`"
+            "{other} {place} {path} has a quota, and quotas cannot be nested; remove it with `delquota {}`",
+            shell_word(other)
         )));
     }
     let (mut all, version) = old.unwrap_or((Limits::default(), -1));
@@ -239,7 +241,10 @@ async fn overlapping(session: &mut Session<'_>, path: &str) -> Result<Vec<String
 }
 
 /// The limits of a subtree, and the version of the znode that holds them.
-async fn limits(session: &mut Session<'_>, path: &str) -> Result<Option<(Limits, i32)>, Failure> {
+pub(crate) async fn limits(
+    session: &mut Session<'_>,
+    path: &str,
+) -> Result<Option<(Limits, i32)>, Failure> {
     match session.look_up(ReadKind::Data, &limits_path(path)).await {
         Ok(Response::Data { data, stat }) => Ok(Some((
             Limits::parse(&data.unwrap_or_default()),

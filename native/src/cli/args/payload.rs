@@ -1,6 +1,5 @@
 //! Data on the command line: a text, or the contents of a file or of standard input.
 
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -9,6 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
 use otterkeeper_node::config::MAX_REQUEST_BYTES;
+use otterkeeper_server::os::quoting::without_line_ends;
 use serde_json::{Value, json};
 
 use crate::cli::console::failure::Failure;
@@ -111,11 +111,11 @@ pub(crate) fn is_text(data: &[u8]) -> bool {
     core::str::from_utf8(data).is_ok_and(|text| text.chars().all(is_shown))
 }
 
-/// Data for display within a line. Binary data could hold terminal escape sequences.
-pub(crate) fn shown(data: &[u8]) -> Cow<'_, str> {
-    match is_text(data) {
-        true => String::from_utf8_lossy(data),
-        false => format!("({} bytes of binary data)", data.len()).into(),
+/// Data as a part of one line.
+pub(crate) fn shown(data: &[u8]) -> String {
+    match core::str::from_utf8(data) {
+        Ok(text) if is_text(data) => without_line_ends(text),
+        _ => format!("({} bytes of binary data)", data.len()),
     }
 }
 

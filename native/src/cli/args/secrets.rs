@@ -25,15 +25,12 @@ pub(crate) fn hide_secrets() {
     }
 }
 
-/// Where the arguments begin and end in memory: the fields 48 and 49 of `/proc/self/stat`. The second field is a name in
-/// brackets, which may hold blanks.
+/// Where the arguments begin and end in memory.
 #[cfg(target_os = "linux")]
 fn place() -> Option<(usize, usize)> {
-    let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
-    let (_, rest) = stat.rsplit_once(')')?;
-    let mut fields = rest.split_whitespace().skip(45);
-    let (start, end) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
-    (0 < start && start < end).then_some((start, end))
+    let stat = procfs::process::Process::myself().ok()?.stat().ok()?;
+    let (start, end) = (stat.arg_start? as usize, stat.arg_end? as usize);
+    (start > 0 && start < end).then_some((start, end))
 }
 
 /// Puts the letter x in the place of each secret in arguments that end with a zero each.

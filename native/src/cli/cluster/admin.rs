@@ -14,7 +14,6 @@ mod take_over;
 pub(super) mod top;
 mod transfer;
 
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
@@ -26,6 +25,7 @@ use serde_json::{Value, json};
 use self::survey::{Answer, Answers, NoStatus, refusals, statuses, survey};
 use super::config;
 use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::print::outln;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::{Remote, Servers};
 
@@ -116,11 +116,11 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
         .count();
     if json {
         let members: Vec<Value> = answers.iter().map(as_json).collect();
-        writeln!(io::stdout(), "{}", json!({ "members": members }))?;
+        outln!("{}", json!({ "members": members }));
     } else if 0 < reached {
-        writeln!(io::stdout(), "{}", table(&answers))?;
+        outln!("{}", table(&answers));
         for message in pending_changes(&answers) {
-            writeln!(io::stdout(), "{message}")?;
+            outln!("{message}");
         }
         if let Some(message) = verdict(&answers) {
             print_error(&message);

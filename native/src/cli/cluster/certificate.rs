@@ -5,15 +5,17 @@ mod renew;
 
 use core::time::Duration;
 use std::fs::Permissions;
-use std::io::{self, Write};
+use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::SystemTime;
 
+use crate::cli::console::print::doneln;
 use anyhow::{Context, bail};
 use otterkeeper_client::pem;
 use otterkeeper_server::os::atomic_file::AtomicFile;
+use otterkeeper_server::os::quoting::shell_word;
 use otterkeeper_server::storage::identity::RandomId;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
@@ -166,7 +168,9 @@ fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyh
         if path.exists() {
             let (path, directory) = (path.display(), directory.display());
             bail!(
-                "{path} already exists: to renew the certificate, run `otterkeeper certificate renew {directory} {name}`"
+                "{path} already exists: to renew the certificate, run `otterkeeper certificate renew {} {}`",
+                shell_word(directory),
+                shell_word(name)
             );
         }
         let unusable = || format!("cannot write to {}", path.display());
@@ -177,7 +181,7 @@ fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyh
     }
     for (new, path) in files {
         new.keep()?;
-        writeln!(io::stdout(), "{}", path.display())?;
+        doneln!("{}", path.display());
     }
     Ok(())
 }

@@ -7,7 +7,6 @@ mod plain;
 mod voters;
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 use indicatif::HumanBytes;
@@ -24,6 +23,7 @@ use super::admin::survey::{
 };
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::print::outln;
 use crate::cli::remote::Servers;
 
 /// A member that has run for less than this may still be catching up.
@@ -66,12 +66,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             Level::Problem => "problem",
         };
         match args.json {
-            true => writeln!(
-                io::stdout(),
-                "{}",
-                json!({ "level": word, "message": text })
-            )?,
-            false => writeln!(io::stdout(), "{word:<9}{text}")?,
+            true => outln!("{}", json!({ "level": word, "message": text })),
+            false => outln!("{word:<9}{text}"),
         }
     }
     Ok(

@@ -22,6 +22,7 @@ use self::survivor::{Survivor, unusable};
 use super::admin::survey::status_of;
 use crate::cli::args::lock_wait::LockWait;
 use crate::cli::args::place::{SettingsFiles, misused};
+use crate::cli::console::print::doneln;
 use crate::cli::remote::protection::Access;
 
 /// A member that accepts no connection within this time counts as lost.
@@ -98,11 +99,10 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         state.tree().count(),
         next_steps(cluster) + args.wait.notice(),
     );
-    writeln!(
-        io::stdout(),
+    doneln!(
         "member {id} is now a new single-member cluster with {znodes} znodes, as of {last}. Writes that the others \
          acknowledged without this member are missing.\n{next}"
-    )?;
+    );
     Ok(ExitCode::SUCCESS)
 }
 

@@ -5,12 +5,22 @@ use std::io;
 use otterkeeper_client::ClientError;
 use otterkeeper_node::request::Error;
 
-/// Exit code if an operation failed or the connection was lost.
+/// Exit code if an operation was refused, or has failed.
 pub(crate) const FAILED: u8 = 1;
 /// Exit code for invalid arguments.
 pub(crate) const MISUSED: u8 = 2;
 /// Exit code if no server can be reached, or if the cluster has no leader.
 pub(crate) const UNREACHABLE: u8 = 3;
+/// Exit code if a change may have been made, but its reply or its output was lost.
+pub(crate) const UNKNOWN: u8 = 4;
+
+/// Exit code after this error of a server or a recipe.
+pub(crate) const fn code_of(error: Error) -> u8 {
+    match error {
+        Error::OutcomeUnknown => UNKNOWN,
+        _ => FAILED,
+    }
+}
 
 /// Why a command failed.
 pub(crate) enum Failure {

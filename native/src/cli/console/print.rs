@@ -8,15 +8,24 @@ use std::sync::OnceLock;
 use nix::sys::signal::{SigSet, SigmaskHow};
 use otterkeeper_server::internal::LineWriter;
 
+use super::failure::{FAILED, UNKNOWN};
+
 /// Writes to standard error after [`never_block`].
 static BACKGROUND: OnceLock<LineWriter> = OnceLock::new();
-/// The first failure of [`out`].
-static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
+/// The first output that was lost, and the exit code that replaces a success because of it.
+static OUTPUT_ERROR: OnceLock<(io::Error, u8)> = OnceLock::new();
 
 /// Like `println!`. If it fails, the command continues, and reports that when it exits.
 macro_rules! outln {
     ($($line:tt)+) => {
         $crate::cli::console::print::out(format_args!("{}\n", format_args!($($line)+)))
+    };
+}
+
+/// Like [`outln`], for a change that has been made. Losing that must not look like a refusal.
+macro_rules! doneln {
+    ($($line:tt)+) => {
+        $crate::cli::console::print::done(format_args!("{}\n", format_args!($($line)+)))
     };
 }
 
@@ -27,14 +36,23 @@ macro_rules! errln {
     };
 }
 
-pub(crate) use {errln, outln};
+pub(crate) use {doneln, errln, outln};
 
 pub(crate) fn out(text: Arguments<'_>) {
+    note_output(io::stdout().write_fmt(text), FAILED);
+}
+
+pub(crate) fn done(text: Arguments<'_>) {
+    note_output(io::stdout().write_fmt(text), UNKNOWN);
+}
+
+/// Remembers a failed write, so that the command exits with `code` instead of 0.
+pub(crate) fn note_output(written: io::Result<()>, code: u8) {
     // A reader may stop early, as `head` does.
-    if let Err(error) = io::stdout().write_fmt(text)
+    if let Err(error) = written
         && error.kind() != ErrorKind::BrokenPipe
     {
-        let _ = OUTPUT_ERROR.set(error);
+        let _ = OUTPUT_ERROR.set((error, code));
     }
 }
 
@@ -64,7 +82,7 @@ pub(crate) fn flush() {
     }
 }
 
-/// Why some output of [`outln`] is missing, if it is.
-pub(crate) fn output_error() -> Option<&'static io::Error> {
+/// Why some output is missing, if it is, and the exit code for that.
+pub(crate) fn output_error() -> Option<&'static (io::Error, u8)> {
     OUTPUT_ERROR.get()
 }

@@ -1,12 +1,12 @@
 //! The signals that ask a command to end: Ctrl-C, SIGTERM, SIGQUIT and SIGHUP, and for a command
-//! that runs a job, all others that would end it. SIGHUP and those others stay ignored if they were
-//! at the start, as under `nohup`.
+//! that runs a job, all others that would end it. SIGHUP stays ignored if it was at the start, as
+//! under `nohup`. For a job, so do all but SIGTERM, as after `&` in a script.
 //!
 //! Changing a signal's action is `unsafe` in `nix` too, and no wrapper reads an action without replacing it.
 
 use core::future::poll_fn;
 use core::task::Poll;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal as Kind, raise, sigaction};
 use signal_hook::iterator::SignalsInfo;
@@ -40,7 +40,7 @@ pub(crate) struct Signals {
 
 impl Signals {
     pub(crate) fn listen() -> Self {
-        Self::listen_with(Vec::new())
+        Self::listen_with(Vec::new(), &[libc::SIGINT, libc::SIGQUIT])
     }
 
     /// Also observes every other signal that would end this process, and leave its job unattended.
@@ -49,7 +49,9 @@ impl Signals {
         let mut others = vec![
             libc::SIGABRT,
             libc::SIGALRM,
+            libc::SIGINT,
             libc::SIGPROF,
+            libc::SIGQUIT,
             libc::SIGSYS,
             libc::SIGTRAP,
             libc::SIGUSR1,
@@ -64,13 +66,14 @@ impl Signals {
             others.extend(libc::SIGRTMIN()..=libc::SIGRTMAX());
             treat_sent_faults_as_sigterm();
         }
-        Self::listen_with(others)
+        Self::listen_with(others, &[])
     }
 
-    fn listen_with(mut kinds: Vec<i32>) -> Self {
+    fn listen_with(mut kinds: Vec<i32>, even_if_ignored: &[i32]) -> Self {
         kinds.push(libc::SIGHUP);
         kinds.retain(|kind| !is_ignored(*kind));
-        kinds.extend([libc::SIGINT, libc::SIGTERM, libc::SIGQUIT]);
+        kinds.push(libc::SIGTERM);
+        kinds.extend(even_if_ignored);
         // Without streams, the signals end the process at once.
         let details = SignalsInfo::<WithRawSiginfo>::new([0; 0]).ok();
         // An emulator may reserve a real-time signal.
@@ -99,6 +102,16 @@ impl Signals {
             self.take_pending().map_or(Poll::Pending, Poll::Ready)
         })
         .await
+    }
+
+    /// Waits for a signal that ends a command which goes on until then. After Ctrl-C, the shell is
+    /// to end a loop around the command too; a supervisor's SIGTERM is a success.
+    pub(crate) async fn ended(&mut self) -> Result<(), Failure> {
+        self.next().await;
+        match self.last {
+            libc::SIGINT => Err(self.failure()),
+            _ => Ok(()),
+        }
     }
 
     /// Like `next`, without waiting.
@@ -218,20 +231,14 @@ pub(crate) async fn stopped() {
     Signals::listen().next().await;
 }
 
-/// Waits for a signal that ends a command which goes on until then. After Ctrl-C, the shell is to end a loop around the
-/// command too; a supervisor's SIGTERM is a success.
+/// See [`Signals::ended`].
 pub(crate) async fn ended() -> Result<(), Failure> {
-    let mut signals = Signals::listen();
-    signals.next().await;
-    match signals.last {
-        libc::SIGINT => Err(signals.failure()),
-        _ => Ok(()),
-    }
+    Signals::listen().ended().await
 }
 
 /// Ends this process by the signal that it has caught. A shell ends a loop only if a command in it has died of Ctrl-C; an
 /// exit code is not enough. Returns the same exit code if the signal does not end the process.
-pub(crate) fn end_by(signal: i32) -> ExitCode {
+pub(crate) fn end_by(signal: i32) -> u8 {
     print::flush();
     // SIGQUIT would write a core dump.
     if let Ok(kind) = Kind::try_from(signal)
@@ -241,7 +248,7 @@ pub(crate) fn end_by(signal: i32) -> ExitCode {
         let _ = unsafe { nix::sys::signal::signal(kind, SigHandler::SigDfl) };
         let _ = raise(kind);
     }
-    ExitCode::from(128 + u8::try_from(signal).unwrap_or_default())
+    128 + u8::try_from(signal).unwrap_or_default()
 }
 
 pub(crate) fn is_ignored(kind: i32) -> bool {

@@ -1,8 +1,9 @@
 //! Keeps other clients' text from controlling the user's terminal. Output to a pipe or a file stays exact.
 
-use core::fmt::Write as _;
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
+
+use otterkeeper_server::os::quoting::escape;
 
 use super::print::errln;
 
@@ -41,14 +42,6 @@ impl Write for Stdout {
     }
 }
 
-/// A name within a line of standard output. On a terminal it cannot begin another line either.
-pub(crate) fn inline(name: &str) -> Cow<'_, str> {
-    match io::stdout().is_terminal() {
-        true => escape(name, |_, _| false).into(),
-        false => name.into(),
-    }
-}
-
 /// Text for standard error.
 pub(crate) fn for_stderr(text: &str) -> Cow<'_, str> {
     match io::stderr().is_terminal() {
@@ -60,23 +53,11 @@ pub(crate) fn for_stderr(text: &str) -> Cow<'_, str> {
 /// A carriage return is kept only before a line feed: elsewhere it would overwrite the line.
 fn escape_lines(text: &str) -> String {
     escape(text, |letter, next| {
-        matches!((letter, next), ('\n' | '\t', _) | ('\r', Some('\n')))
+        matches!(
+            (letter, next),
+            ('\n' | '\t' | '\u{2028}' | '\u{2029}', _) | ('\r', Some('\n'))
+        )
     })
-}
-
-/// Escapes control characters as JSON does, so that JSON keeps its meaning.
-fn escape(text: &str, keeps: impl Fn(char, Option<char>) -> bool) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        if letter.is_control() && !keeps(letter, letters.peek().copied()) {
-            // Writing to a String cannot fail.
-            let _ = write!(escaped, "\\u{:04x}", u32::from(letter));
-        } else {
-            escaped.push(letter);
-        }
-    }
-    escaped
 }
 
 /// Whether to use colours on standard error.

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 
+use crate::cli::console::print::doneln;
 use anyhow::{Context, bail};
 use otterkeeper_server::os::atomic_file::AtomicFile;
 
@@ -67,7 +68,7 @@ impl Output {
         let unusable = || format!("cannot write to {}", self.name);
         if let Some(new) = self.file {
             new.keep().with_context(unusable)?;
-            writeln!(io::stdout(), "{summary}")?;
+            doneln!("{summary}");
         } else {
             io::stdout().flush().with_context(unusable)?;
             writeln!(io::stderr(), "{summary}")?;

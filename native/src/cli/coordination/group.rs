@@ -64,7 +64,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             remote,
             follow,
             path,
-        } => show(remote, path, follow, None),
+        } => show(remote.for_listing(), path, follow, None),
         Command::Join {
             remote,
             job,

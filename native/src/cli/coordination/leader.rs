@@ -4,12 +4,12 @@ use std::process::ExitCode;
 
 use otterkeeper_client::Leader;
 use otterkeeper_node::request::Error;
+use otterkeeper_server::os::quoting::without_line_ends;
 use serde_json::json;
 
 use super::lock::place;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::signals::ended;
-use crate::cli::console::terminal::inline;
 use crate::cli::remote::{Remote, Session};
 
 /// Print the fencing token and the name of an election's leader.
@@ -29,7 +29,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let path = args.path;
-    args.remote.run(async |session| {
+    args.remote.for_listing().run(async |session| {
         if args.follow {
             return tokio::select! {
                 outcome = ended() => outcome,
@@ -57,7 +57,7 @@ async fn follow(session: &mut Session<'_>, path: &str) -> Result<(), Failure> {
 fn show(session: &Session<'_>, leader: Option<Leader>) -> Result<(), Failure> {
     match leader {
         Some(Leader { name, token, .. }) => session.print_or_json(
-            format_args!("{token} {}", inline(&name)),
+            format_args!("{token} {}", without_line_ends(&name)),
             &json!({ "token": token.to_string(), "name": name }),
         ),
         None => session.print_or_json("-- no leader", &json!({ "token": null, "name": null })),

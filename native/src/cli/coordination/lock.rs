@@ -14,6 +14,7 @@ use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
 use otterkeeper_node::request::Listed;
 use otterkeeper_node::service::path;
+use otterkeeper_server::os::quoting::shell_word;
 use tokio::time::sleep;
 
 use super::job::{self, Ending, Hold, JobOptions, NOT_HELD, cannot_run};
@@ -185,7 +186,8 @@ impl Guarded {
                     Some(LockEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
                     Some(LockEvent::Released) => {
                         print_error(&format!(
-                            "{path} is held by another client; increase --wait, or run `otterkeeper ls {path}` to see who is waiting"
+                            "{path} is held by another client; increase --wait, or run `otterkeeper ls {}` to see who is waiting",
+                            shell_word(&path)
                         ));
                         return Err(Failure::Reported(NOT_HELD));
                     }
@@ -208,7 +210,6 @@ impl Guarded {
                 () = &mut silence, if is_waiting && !has_warned => {
                     has_warned = true;
                     let holder = holder(session, &path).await.unwrap_or_default();
-                    let holder = crate::cli::console::terminal::for_stderr(&holder);
                     errln!("waiting for {path}{holder}; press Ctrl-C to cancel");
                 }
             }
@@ -253,7 +254,7 @@ impl Guarded {
                 pending::<()>().await;
             }
         };
-        match self.job.run(&mut command, None, hold, lost, signals).await {
+        match self.job.run(command, None, hold, lost, signals).await {
             Ok(Ending::Exited(_)) if has_outlived_lock => Ok(Ending::Lost),
             ending => ending.map_err(|error| cannot_run(&self.command, &error)),
         }

@@ -107,14 +107,12 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 })
         }
         QueueCommand::List(args) => list::run(args),
-        QueueCommand::Peek { remote, path } => {
-            remote.run(
-                async |session| match entries(session, &path, 1).await?.pop() {
-                    Some((name, data)) => show(session, &data, json!({ "name": name })),
-                    None => Err(session.refuse(Error::NoNode, &format!("{path} has no entries"))),
-                },
-            )
-        }
+        QueueCommand::Peek { remote, path } => remote.for_listing().run(async |session| {
+            match entries(session, &path, 1).await?.pop() {
+                Some((name, data)) => show(session, &data, json!({ "name": name })),
+                None => Err(session.refuse(Error::NoNode, &format!("{path} has no entries"))),
+            }
+        }),
         QueueCommand::Take(args) => take::run(args),
         QueueCommand::Retry(args) => retry::run(args),
     }

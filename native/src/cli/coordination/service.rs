@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::job::{self, JobOptions, cannot_run};
 use super::lock::{REPLY_TIME, place};
 use super::options::RecipeRemote;
+use crate::cli::args::payload::{in_json, shown};
 use crate::cli::console::failure::{FAILED, Failure};
 use crate::cli::console::print::errln;
 use crate::cli::console::signals::{Signals, ended};
@@ -74,7 +75,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             address,
             command,
         } => remote.run(async |session| register(session, &path, &address, &command, job).await),
-        ServiceCommand::List { remote, path } => remote.run(async |session| {
+        ServiceCommand::List { remote, path } => remote.for_listing().run(async |session| {
             let Some(path) = path else {
                 return print_names(session, "/services").await;
             };
@@ -82,7 +83,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             let seen = service.next_event().await?;
             show(session, &seen)
         }),
-        ServiceCommand::Watch { remote, path } => remote.run(async |session| {
+        ServiceCommand::Watch { remote, path } => remote.for_listing().run(async |session| {
             let service = session.client.service(&path);
             tokio::select! {
                 outcome = ended() => outcome,
@@ -128,8 +129,8 @@ async fn work(
     }
     // Only a client that has closed by itself cannot register again.
     let closed = async { drop(report_events(session).await) };
-    let mut command = job::command(words);
-    let ending = options.run(&mut command, None, None, closed, signals).await;
+    let command = job::command(words);
+    let ending = options.run(command, None, None, closed, signals).await;
     ending.map_err(|error| cannot_run(words, &error))?.outcome()
 }
 
@@ -156,10 +157,18 @@ async fn watch(session: &mut Session<'_>, mut service: ServiceWatch) -> Result<(
 
 fn show(session: &Session<'_>, seen: &ServiceEvent) -> Result<(), Failure> {
     let one = |word: &str, sign: &str, member: &GroupMember| {
-        let address = String::from_utf8_lossy(&member.data);
-        let token = member.token.to_string();
-        let json =
-            json!({ "event": word, "address": address, "name": member.name, "token": token });
+        let json = json!({
+            "event": word,
+            "address": String::from_utf8_lossy(&member.data),
+            "data": in_json(&member.data),
+            "name": member.name,
+            "token": member.token.to_string(),
+        });
+        let mut address = shown(&member.data);
+        // It would pose as a change.
+        if let [sign @ (b'+' | b'-' | b'='), b' ', ..] = *address.as_bytes() {
+            address.replace_range(..1, &format!("\\u{sign:04x}"));
+        }
         session.print_or_json(format_args!("{sign}{address}"), &json)
     };
     match seen {

@@ -9,14 +9,15 @@ use bytes::Bytes;
 use otterkeeper_node::recipe::settings::{Settings, Update, Written};
 use otterkeeper_node::request::Error;
 use otterkeeper_node::service::path;
+use otterkeeper_server::os::quoting::without_line_ends;
 use serde_json::{Value, json};
 
-use super::hook;
+use super::hook::Hook;
 use super::lock::place;
 use super::options::RecipeRemote;
 use crate::cli::args::payload::{StandardInput, contents, in_json, shown};
 use crate::cli::console::failure::Failure;
-use crate::cli::console::signals::ended;
+use crate::cli::data::get::print_data;
 use crate::cli::remote::listing::print_names;
 use crate::cli::remote::{Remote, Session};
 
@@ -36,7 +37,7 @@ enum SettingsCommand {
         /// Configuration name (under /config) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
         path: String,
-        /// Print only the value of this key.
+        /// Print only the value of this key. A pipe or a file gets it byte for byte.
         #[arg(value_parser = key)]
         key: Option<String>,
     },
@@ -49,7 +50,8 @@ enum SettingsCommand {
     Set {
         #[command(flatten)]
         remote: RecipeRemote,
-        /// Update only if the configuration's version, as printed by get, matches.
+        /// Update only if the configuration's version, as printed by get, matches, and no key was
+        /// edited directly since the last update.
         #[arg(short = 'v', long, value_name = "VERSION")]
         version: Option<i32>,
         /// Remove this key. Can be repeated.
@@ -76,7 +78,8 @@ enum SettingsCommand {
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
         path: String,
         /// Command to run at the start and after each update, instead of printing. It receives that
-        /// output on standard input. Updates that arrive while it runs count as one.
+        /// output on standard input, exactly only with --json. Updates that arrive while it runs
+        /// count as one.
         #[arg(last = true, value_name = "COMMAND")]
         command: Vec<OsString>,
     },
@@ -84,12 +87,12 @@ enum SettingsCommand {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        SettingsCommand::Get { remote, path, key } => {
-            remote.run(async |session| get(session, &path, key).await)
-        }
-        SettingsCommand::List { remote } => {
-            remote.run(async |session| print_names(session, "/config").await)
-        }
+        SettingsCommand::Get { remote, path, key } => remote
+            .for_listing()
+            .run(async |session| get(session, &path, key).await),
+        SettingsCommand::List { remote } => remote
+            .for_listing()
+            .run(async |session| print_names(session, "/config").await),
         SettingsCommand::Set {
             remote,
             version,
@@ -110,11 +113,10 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             count,
             path,
             command,
-        } => remote.run(async |session| {
-            tokio::select! {
-                outcome = ended() => outcome,
-                outcome = watch(session, &path, count.unwrap_or(u64::MAX), &command) => outcome,
-            }
+        } => remote.for_listing().run(async |session| {
+            let hook = Hook::new(command);
+            let watching = watch(session, &path, count.unwrap_or(u64::MAX), &hook);
+            hook.until_signal(watching).await
         }),
     }
 }
@@ -125,7 +127,8 @@ async fn get(session: &Session<'_>, path: &str, key: Option<String>) -> Result<(
         return show(session, &settings);
     };
     match settings.values.get(&key) {
-        Some(value) => session.print_or_json(String::from_utf8_lossy(value), &in_json(value)),
+        Some(value) if session.shows_text() => print_data(session, value, "redirect it"),
+        Some(value) => session.print_data_or_json(value, &in_json(value)),
         None => {
             let what = format!("{path} has no key {key}");
             Err(session.refuse(Error::NoNode, &what))
@@ -178,7 +181,7 @@ async fn watch(
     session: &mut Session<'_>,
     path: &str,
     count: u64,
-    command: &[OsString],
+    hook: &Hook,
 ) -> Result<(), Failure> {
     let mut reader = session.client.settings(path);
     let (mut left, mut last_run) = (count, None);
@@ -187,7 +190,7 @@ async fn watch(
             biased;
             settings = reader.next() => {
                 let settings = settings?;
-                if command.is_empty() {
+                if !hook.has_command() {
                     show(session, &settings)?;
                 } else {
                     let (lines, json) = formats(&settings);
@@ -198,7 +201,7 @@ async fn watch(
                     }
                     last_run = contents;
                     let input = session.line_or_json(lines, &json) + "\n";
-                    hook::run(command, &[("OTTERKEEPER_PATH", path)], input.into()).await?;
+                    hook.run(&[("OTTERKEEPER_PATH", path)], input.into()).await?;
                 }
                 left -= 1;
                 if left == 0 {
@@ -231,6 +234,8 @@ fn formats(settings: &Settings) -> (String, Value) {
     });
     let mut lines = format!("version {}", settings.version);
     for (key, value) in &settings.values {
+        // Other clients can create any key.
+        let key = without_line_ends(key).replace('=', r"\u003d");
         lines.push_str(&format!("\n{key}={}", shown(value)));
     }
     (lines, json)

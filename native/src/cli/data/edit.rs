@@ -7,6 +7,7 @@ use std::process::ExitStatus;
 
 use otterkeeper_node::request::{Error, Op, ReadKind, Response};
 use otterkeeper_node::service::path;
+use otterkeeper_server::os::quoting::shell_word;
 use tokio::process::Command;
 
 use crate::cli::args::values::znode;
@@ -40,7 +41,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let data = data.unwrap_or_default();
     let Ok(text) = core::str::from_utf8(&data) else {
         let why = format!(
-            "the data of {path} is not UTF-8 text; edit it with `get --raw {path} > FILE` and `set --file FILE {path}`"
+            "the data of {path} is not UTF-8 text; edit it with `get --raw {0} > FILE` and `set --file FILE {0}`",
+            shell_word(&path)
         );
         return Err(Failure::Usage(why));
     };

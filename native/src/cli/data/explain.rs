@@ -8,10 +8,10 @@ use otterkeeper_node::request::{
     ChangeKind, ChangeRecord, CreateMode, Explained, Moment, Request, Response, SessionStatus,
     Subject,
 };
+use otterkeeper_server::os::quoting::without_line_ends;
 
 use crate::cli::args::values::{present_znode, session_id};
 use crate::cli::console::failure::Failure;
-use crate::cli::console::terminal::inline;
 use crate::cli::remote::Session;
 
 /// Show who last changed a znode and when, or why a session ended.
@@ -42,7 +42,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Explained::Znode { mode, last, since } => {
             session.print(kind(&name, mode))?;
             match last {
-                Some(record) => session.print(inline(&last_change(&record))),
+                Some(record) => session.print(without_line_ends(&last_change(&record))),
                 None => session.print(format_args!(
                     "no change since zxid {:#x}; the server has no older records",
                     since.0

@@ -55,19 +55,26 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             session.print_bytes(dump(data).as_bytes())?;
         } else if args.raw {
             session.print_raw(data)?;
-        } else if session.shows_text() && !is_text(data) {
-            let why = "the data is binary and could garble your terminal; use -x, -b or --raw";
-            print_error(why);
-            return Err(Failure::Reported(1));
         } else {
-            session.print_bytes(data)?;
-            session.print("")?;
+            print_data(session, data, "use -x, -b or --raw")?;
         }
         if args.stat {
             session.print_stat(&stat)?;
         }
     }
     session.await_watch(args.watch).await
+}
+
+/// Prints data and a line end. Binary data is refused with this advice if it would reach a terminal.
+pub(crate) fn print_data(session: &Session<'_>, data: &[u8], advice: &str) -> Result<(), Failure> {
+    if session.shows_text() && !is_text(data) {
+        print_error(&format!(
+            "the data is binary and could garble your terminal; {advice}"
+        ));
+        return Err(Failure::Reported(1));
+    }
+    session.print_bytes(data)?;
+    session.print("")
 }
 
 /// A hex dump with sixteen bytes a line: offset, bytes and printable characters.

@@ -120,7 +120,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 fn lines(args: &Args, input: StandardInput) -> Result<Vec<String>, Failure> {
     let unreadable = |what: &str, error| Failure::Usage(format!("cannot read {what}: {error}"));
     let text = match &args.file {
-        _ if !args.changes.is_empty() => args.changes.join("\n"),
+        _ if !args.changes.is_empty() => {
+            return Ok(changes(args.changes.iter().map(|change| &**change)));
+        }
         Some(file) if !is_standard(file) => {
             text_file::read(file).map_err(|error| unreadable(&file.display().to_string(), error))?
         }
@@ -136,11 +138,13 @@ fn lines(args: &Args, input: StandardInput) -> Result<Vec<String>, Failure> {
             text.map_err(|error| unreadable("standard input", error))?
         }
     };
-    let lines = text.lines().map(str::trim);
-    Ok(lines
-        .filter(|line| !line.is_empty() && !line.starts_with('#'))
-        .map(str::to_owned)
-        .collect())
+    Ok(changes(text.lines()))
+}
+
+fn changes<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let lines = lines.map(str::trim_ascii);
+    let changes = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
+    changes.map(str::to_owned).collect()
 }
 
 fn op(line: &str) -> Result<Op, Failure> {

@@ -16,8 +16,7 @@ use crate::cli::args::payload::{in_json, shown};
 use crate::cli::args::values::{present_znode, zxid};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
-use crate::cli::console::signals::ended;
-use crate::cli::coordination::hook;
+use crate::cli::coordination::hook::Hook;
 use crate::cli::remote::{Remote, Session, name};
 
 /// Print changes to a znode's data and children until Ctrl-C.
@@ -57,21 +56,21 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         path,
         command,
     } = args;
-    let mode = match recursive {
-        true => WatchMode::Recursive,
-        false => WatchMode::Persistent,
+    let mode = if recursive {
+        WatchMode::Recursive
+    } else {
+        WatchMode::Persistent
     };
-    remote.run(async |session| {
+    remote.for_listing().run(async |session| {
+        let hook = Hook::new(command);
         let watch = PersistentWatch {
             path,
             mode,
             data,
-            command,
+            hook,
         };
-        tokio::select! {
-            outcome = ended() => outcome,
-            outcome = watch.follow(session, since, count.unwrap_or(u64::MAX)) => outcome,
-        }
+        let following = watch.follow(session, since, count.unwrap_or(u64::MAX));
+        watch.hook.until_signal(following).await
     })
 }
 
@@ -80,8 +79,7 @@ struct PersistentWatch {
     mode: WatchMode,
     /// Whether the data is printed too.
     data: bool,
-    /// The command that runs after each change, if there is one.
-    command: Vec<OsString>,
+    hook: Hook,
 }
 
 impl PersistentWatch {
@@ -129,19 +127,12 @@ impl PersistentWatch {
 
     /// Prints an event, or runs the command.
     async fn report(&self, session: &Session<'_>, event: &WatchEvent) -> Result<(), Failure> {
-        if !self.data && self.command.is_empty() {
+        if !self.data && !self.hook.has_command() {
             return session.print_event(event);
         }
         let (data, _) = read(session, &event.path).await?;
-        if !self.command.is_empty() {
-            return run_after(
-                &self.command,
-                name(event.kind),
-                &event.path,
-                event.zxid,
-                data,
-            )
-            .await;
+        if self.hook.has_command() {
+            return run_after(&self.hook, name(event.kind), &event.path, event.zxid, data).await;
         }
         let mut json: Value = serde_json::from_str(&json::encode_event(event)).unwrap_or_default();
         json["data"] = data.as_deref().map(in_json).into();
@@ -155,11 +146,11 @@ impl PersistentWatch {
     /// Says that changes may have been missed, and runs the command on the current data.
     async fn report_gap(&self, session: &Session<'_>) -> Result<(), Failure> {
         session.print_missed(&self.path)?;
-        if self.command.is_empty() {
+        if !self.hook.has_command() {
             return Ok(());
         }
         let (data, zxid) = read(session, &self.path).await?;
-        run_after(&self.command, "Overflow", &self.path, zxid, data).await
+        run_after(&self.hook, "Overflow", &self.path, zxid, data).await
     }
 
     /// Registers the watch. Returns whether the server could replay all changes after `since`.
@@ -191,7 +182,7 @@ async fn read(session: &Session<'_>, path: &str) -> Result<(Option<Bytes>, Index
 
 /// Runs the command for one change.
 async fn run_after(
-    words: &[OsString],
+    hook: &Hook,
     event: &str,
     path: &str,
     zxid: Index,
@@ -202,5 +193,5 @@ async fn run_after(
         ("OTTERKEEPER_PATH", path),
         ("OTTERKEEPER_ZXID", &zxid.0.to_string()),
     ];
-    hook::run(words, &variables, data.unwrap_or_default()).await
+    hook.run(&variables, data.unwrap_or_default()).await
 }

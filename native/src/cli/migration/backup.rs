@@ -1,6 +1,5 @@
 //! `otterkeeper backup`: saves the whole state of a cluster as of one moment, and checks such a file.
 
-use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -10,6 +9,7 @@ use hyper::body::Incoming;
 
 use super::backup_file::{read, receive, summary};
 use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::print::outln;
 use crate::cli::console::terminal::print_error;
 use crate::cli::console::whole_file::Output;
 use crate::cli::remote::administrator::Administrator;
@@ -47,7 +47,7 @@ enum Command {
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     if let Some(Command::Verify { file }) = &args.command {
         let (meta, counts) = read(file)?;
-        writeln!(io::stdout(), "{}", summary(&meta, counts))?;
+        outln!("{}", summary(&meta, counts));
         return Ok(ExitCode::SUCCESS);
     }
     let path = args

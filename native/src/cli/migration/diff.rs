@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use otterkeeper_node::service::acl;
+use otterkeeper_server::os::quoting::without_line_ends;
 use otterkeeper_server::storage::export_format::{Line, ZnodeLine};
 use serde_json::json;
 use similar::TextDiff;
@@ -13,7 +14,6 @@ use super::export_file::{ExportFile, below};
 use crate::cli::args::payload::StandardInput;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
-use crate::cli::console::terminal::inline;
 use crate::cli::remote::Session;
 
 /// Compare the data, ACLs and types of the znodes in two subtrees. The exit code is 1 if they differ.
@@ -123,8 +123,8 @@ fn difference(old: (&str, &ZnodeLine), new: (&str, &ZnodeLine)) -> Option<String
     if old.acl != new.acl {
         lines.push(format!(
             "the ACL of {old_name} is {}, and that of {new_name} is {}",
-            inline(&acl::text(&old.acl)),
-            inline(&acl::text(&new.acl))
+            without_line_ends(&acl::text(&old.acl)),
+            without_line_ends(&acl::text(&new.acl))
         ));
     }
     (!lines.is_empty()).then(|| lines.join("\n"))

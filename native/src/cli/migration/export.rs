@@ -45,6 +45,9 @@ pub(crate) struct Args {
     /// Write everything as a data directory for ZooKeeper 3.5 or later. It must not already contain ZooKeeper data.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["output", "path"])]
     zookeeper: Option<PathBuf>,
+    /// Export TTL znodes, which ZooKeeper deletes unless every zoo.cfg has extendedTypesEnabled=true.
+    #[arg(long, requires = "zookeeper")]
+    allow_ttl: bool,
     #[arg(value_parser = present_znode, default_value = "/")]
     path: String,
 }
@@ -55,7 +58,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             let why = "--zookeeper writes a directory, which cannot go to standard output";
             return Err(Failure::Usage(why.into()));
         }
-        return for_zookeeper(session, directory).await;
+        return for_zookeeper(session, directory, args.allow_ttl).await;
     }
     let Some(file) = args.output.filter(|file| !is_standard(file)) else {
         let saved = save(
@@ -82,12 +85,23 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 }
 
 /// Writes the whole state as of one moment as ZooKeeper's snapshot.
-async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Failure> {
+async fn for_zookeeper(
+    session: &Session<'_>,
+    directory: &Path,
+    allows_ttl: bool,
+) -> Result<(), Failure> {
     let place = directory.join("version-2");
     refuse_used(directory, &place)?;
     let body = ask(session, "/api/v1/backup").await?;
     let parsed = backup_file::receive::<Machine>(&session.client.server(), body, |_| Ok(())).await;
     let (meta, machine) = parsed.map_err(|error| cut_off(&error.to_string()))?;
+    let mut modes = machine.tree().iter().map(|znode| znode.mode());
+    if !allows_ttl && modes.any(|mode| matches!(mode, CreateMode::Ttl { .. })) {
+        return Err(failed(
+            "nothing was exported, because ZooKeeper would delete the TTL znodes: set \
+             extendedTypesEnabled=true in every zoo.cfg, and repeat this with --allow-ttl",
+        ));
+    }
     let write = || {
         fs::create_dir_all(&place)?;
         let mut whole =
@@ -102,12 +116,6 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
         errln!("ephemeral znodes, which end with their sessions: {left}");
     }
     errln!("{WAY_BACK}");
-    let mut modes = machine.tree().iter().map(|znode| znode.mode());
-    if modes.any(|mode| matches!(mode, CreateMode::Ttl { .. })) {
-        errln!(
-            "There are TTL znodes: set extendedTypesEnabled=true in every zoo.cfg before step 5, or ZooKeeper deletes them."
-        );
-    }
     Ok(())
 }
 
@@ -140,7 +148,7 @@ async fn save(session: &Session<'_>, root: &str, out: &mut impl Write) -> Result
         ("quotas exported", end.quotas),
         ("ephemeral znodes, which import skips", end.ephemeral),
         (
-            "znodes with an ACL whose password hashes this client may not read (a super user may: see --auth)",
+            "znodes with an ACL whose password hashes this client may not read, which import refuses (a super user may: see --auth)",
             end.hidden_hashes,
         ),
     ] {

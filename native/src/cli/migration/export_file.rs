@@ -29,6 +29,10 @@ pub(crate) struct Contents {
     pub(crate) ephemeral: u64,
     /// Znodes of a whole tree that lie below `/zookeeper`.
     pub(crate) of_system: u64,
+    pub(crate) quotas: u64,
+    /// Whether the export may have left out password hashes.
+    pub(crate) may_hide_hashes: bool,
+    pub(crate) highest_counter: u32,
 }
 
 impl ExportFile {
@@ -67,7 +71,7 @@ impl ExportFile {
             return Err(self.wrong(first, &why));
         }
         let mut found = End::default();
-        let (mut end, mut of_system) = (None, 0);
+        let (mut end, mut of_system, mut highest_counter) = (None, 0, 0);
         for line in lines {
             let NumberedText { number, text } = line?;
             if end.is_some() {
@@ -79,6 +83,7 @@ impl ExportFile {
                     found.znodes += 1;
                     found.ephemeral += u64::from(line.kind == Kind::Ephemeral);
                     of_system += u64::from(head.root == "/" && is_of_system(&line.path));
+                    highest_counter = line.children_made.max(highest_counter);
                     line.data().map_err(|why| self.wrong(number, &why))?;
                     &line.path
                 }
@@ -103,6 +108,9 @@ impl ExportFile {
             znodes: found.znodes - found.ephemeral,
             ephemeral: found.ephemeral,
             of_system,
+            quotas: found.quotas,
+            highest_counter,
+            may_hide_hashes: end.is_none_or(|end| end.hidden_hashes > 0),
         })
     }
 

@@ -2,18 +2,20 @@
 //! the import unless `--overwrite` is given.
 //!
 //! The import restores versions by writing the same values again, and sequence counters by creating and deleting
-//! children. Zxids, times and ephemeral znodes cannot be restored, which the final report says.
+//! children. Zxids, times and ephemeral znodes cannot be restored, which the final report says. A
+//! counter or a TTL that cannot be restored is a failure.
 
 mod batch;
 mod catch_up;
+mod checks;
 
 use std::path::PathBuf;
 
-use otterkeeper_node::request::{Error, Request};
+use otterkeeper_node::request::Error;
 use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
 use serde_json::json;
 
-use self::batch::{Batch, LOOKUPS, Tally, Znode, existing};
+use self::batch::{Batch, Tally, Znode};
 use self::catch_up::catch_up;
 use super::export_file::{Contents, ExportFile, below, is_of_system};
 use crate::cli::access::quota;
@@ -38,6 +40,10 @@ pub(crate) struct Args {
     /// Import the file even if it is truncated or was modified after the export.
     #[arg(long)]
     unverified: bool,
+    /// Succeed even if a sequence counter or a TTL cannot be kept, so that names may repeat, or
+    /// znodes may not expire.
+    #[arg(long)]
+    allow_incomplete: bool,
     /// Check the file, and print how many znodes it would create and replace.
     #[arg(long)]
     dry_run: bool,
@@ -62,6 +68,9 @@ struct Import {
     contents: Contents,
     root: String,
     overwrite: bool,
+    allows_incomplete: bool,
+    /// Whether the data and the ACL of `/` stay as they are.
+    keeps_root: bool,
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
@@ -71,6 +80,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let mut import = Import {
         root,
         overwrite: args.overwrite,
+        allows_incomplete: args.allow_incomplete,
+        keeps_root: false,
         file,
         contents,
     };
@@ -78,7 +89,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     if without_system {
         import.contents.znodes -= import.contents.of_system;
     }
-    let present = import.present(session).await?;
+    import.check_file(session)?;
+    let (present, ttls_lost) = import.check_cluster(session).await?;
+    import.contents.znodes -= u64::from(import.keeps_root);
     if args.dry_run {
         let new = import.contents.znodes - present;
         let text = format!("{new} znodes would be created, and {present} overwritten");
@@ -86,6 +99,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     }
     let mut tally = Tally {
         ephemeral: import.contents.ephemeral,
+        ttls_lost,
         of_system: match without_system {
             true => import.contents.of_system,
             false => 0,
@@ -112,6 +126,13 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         ),
     };
     match outcome {
+        Ok(()) if tally.counters_lost > 0 && !args.allow_incomplete => {
+            report(session, &tally)?;
+            let why = "the znodes were imported, but not all sequence counters, so names may repeat: \
+                       repeat this with --overwrite as a super user, or accept it with \
+                       --allow-incomplete";
+            Err(session.refuse(Error::NoAuth, why))
+        }
         Ok(()) => report(session, &tally),
         Err(Failure::Refused { error, path }) => {
             let why = match error {
@@ -136,42 +157,9 @@ impl Import {
         self.contents.root == "/" && self.root != "/"
     }
 
-    /// Counts the znodes that exist already. Without `--overwrite`, the first one is an error.
-    async fn present(&self, session: &Session<'_>) -> Result<u64, Failure> {
-        // The server may lag behind the leader.
-        let sync = Request::Sync {
-            path: self.root.clone(),
-        };
-        session.call(&self.root, sync).await?;
-        // Nothing can exist below a missing znode.
-        if self.root != "/" && existing(session, &[&self.root]).await?.is_empty() {
-            return Ok(0);
-        }
-        let mut znodes = self.znodes()?;
-        let mut count = 0;
-        loop {
-            let some: Result<Vec<_>, _> = znodes.by_ref().take(LOOKUPS).collect();
-            let some = some?;
-            if some.is_empty() {
-                return Ok(count);
-            }
-            // The root of the tree always exists, so overwriting it needs no flag.
-            let paths: Vec<&str> = some.iter().map(|znode| &*znode.path).collect();
-            let present = existing(session, &paths).await?;
-            let taken = |path: &&&str| **path != "/" && present.contains_key(**path);
-            if let (false, Some(path)) = (self.overwrite, paths.iter().find(taken)) {
-                let what = format!(
-                    "{path} already exists, so nothing was imported; --overwrite replaces existing znodes, --to selects another path"
-                );
-                return Err(session.refuse(Error::NodeExists, &what));
-            }
-            count += present.len() as u64;
-        }
-    }
-
     async fn carry_out(&self, session: &mut Session<'_>, tally: &mut Tally) -> Result<(), Failure> {
         self.create(session, tally).await?;
-        catch_up(session, self.znodes()?, self.contents.znodes, tally).await?;
+        catch_up(session, self, tally).await?;
         self.set_quotas(session, tally).await
     }
 
@@ -180,7 +168,10 @@ impl Import {
         let bar = progress(Some(self.contents.znodes), "znodes imported");
         let mut batch = Batch::default();
         for znode in self.znodes()? {
-            batch.add(znode?);
+            let znode = znode?;
+            if znode.path != "/" || !self.keeps_root {
+                batch.add(znode);
+            }
             if batch.is_full() {
                 bar.inc(batch.len());
                 batch.send(session, self.overwrite, tally).await?;
@@ -248,6 +239,7 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
             tally.counters_lost,
             "sequence counters that are too far ahead, or whose znode's ACL does not allow creating children",
         ),
+        (tally.ttls_lost, "TTLs of znodes that existed already"),
         (
             tally.versions_lost,
             "znode versions that are lower than the current ones or too far ahead, or whose znode's ACL does not allow changes",

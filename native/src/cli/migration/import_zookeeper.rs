@@ -12,6 +12,7 @@ use otterkeeper_server::settings::ClientPorts;
 use otterkeeper_server::storage::{identity, new_cluster};
 
 use crate::cli::args::place::PlaceArgs;
+use crate::cli::console::print::doneln;
 use crate::cli::console::progress::progress;
 
 /// Create the data directory of a new single-member cluster from ZooKeeper's data directories.
@@ -96,7 +97,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     if let Some(place) = place {
         let data = new_cluster::of_zookeeper(machine, last, stamp);
         let cluster = place.found(Intent::Import, data.with_sessions(kept))?;
-        writeln!(out, "{}", new_cluster::next_steps(cluster))?;
+        doneln!("{}", new_cluster::next_steps(cluster));
     }
     Ok(ExitCode::SUCCESS)
 }

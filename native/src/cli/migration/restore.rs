@@ -13,6 +13,7 @@ use otterkeeper_server::storage::new_cluster::next_steps;
 use super::backup_file::{read, summary};
 use crate::cli::args::lock_wait::LockWait;
 use crate::cli::args::place::PlaceArgs;
+use crate::cli::console::print::doneln;
 
 /// Create the data directory of a new single-member cluster from a backup.
 ///
@@ -40,12 +41,11 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         Inheritance::new(machine, meta.last, meta.stamp).waiting_for_locks(args.wait.is_on()),
     )?;
     let data = place.data.display();
-    writeln!(
-        io::stdout(),
+    doneln!(
         "restored {restored} into {data}.\n{}{}",
         next_steps(cluster),
         args.wait.notice()
-    )?;
+    );
     if let Some(warning) = warning {
         writeln!(io::stderr(), "warning: {warning}")?;
     }

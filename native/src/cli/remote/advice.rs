@@ -2,18 +2,20 @@
 
 use otterkeeper_client::{Client, ClientError};
 use otterkeeper_node::request::Error;
+use otterkeeper_server::os::quoting::shell_word;
 
 /// The text of a server's error about the znode at `path`, with advice.
 pub(crate) fn explain(error: Error, path: &str) -> String {
     let text = otterkeeper_client::explain(error, path);
+    let word = shell_word(path);
     let advice = match error {
         Error::BadVersion => "read it again, or omit -v",
-        Error::NotEmpty => &format!("or use `deleteall {path}` to delete the whole subtree"),
+        Error::NotEmpty => &format!("or use `deleteall {word}` to delete the whole subtree"),
         Error::InvalidAcl => {
             "use comma-separated SCHEME:ID:cdrwa entries; the auth scheme means the identities given with --auth, and an inherited ACL must let you read the znode"
         }
         Error::NoAuth => {
-            &format!("check the ACL with `acl get {path}`, or authenticate with --auth")
+            &format!("check the ACL with `acl get {word}`, or authenticate with --auth")
         }
         Error::SessionExpired => "run the command again",
         Error::ReconfigDisabled => {

@@ -1,5 +1,6 @@
 //! Short HTTP requests of commands that need no session.
 
+use core::cell::Cell;
 use core::future::poll_fn;
 use core::pin::Pin;
 use core::time::Duration;
@@ -10,6 +11,7 @@ use axum::http::{Request, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
+use futures_util::TryFutureExt;
 use hyper::body::Incoming;
 use otterkeeper_client::dial;
 use otterkeeper_server::net::http_client::{fetch, send};
@@ -40,7 +42,9 @@ pub(crate) async fn exchange_within(
     line: (&str, &str),
     users: &[String],
 ) -> Result<(u16, String), String> {
-    request(limit, access, server, line, users, "").await
+    request(limit, access, server, line, users, "")
+        .await
+        .map_err(|no_reply| no_reply.why)
 }
 
 /// As `exchange`, with another time limit and a JSON body, which may be empty.
@@ -50,8 +54,14 @@ pub(crate) async fn send_json(
     server: &str,
     line: (&str, &str),
     body: &str,
-) -> Result<(u16, String), String> {
+) -> Result<(u16, String), NoReply> {
     request(limit, access, server, line, &[], body).await
+}
+
+pub(crate) struct NoReply {
+    pub(crate) why: String,
+    /// Whether the request asks for a change, and may have reached the server.
+    pub(crate) may_have_changed: bool,
 }
 
 async fn request(
@@ -61,7 +71,12 @@ async fn request(
     (method, path): (&str, &str),
     users: &[String],
     body: &str,
-) -> Result<(u16, String), String> {
+) -> Result<(u16, String), NoReply> {
+    let has_connected = Cell::new(false);
+    let no_reply = |why| NoReply {
+        why,
+        may_have_changed: has_connected.get() && method != "GET",
+    };
     let mut request = Request::builder()
         .method(method)
         .uri(path)
@@ -74,14 +89,14 @@ async fn request(
     if let Some(cluster) = &access.cluster {
         request = request.header(otterkeeper_api::CLUSTER_HEADER, cluster);
     }
-    let request = authorize(request, access, users.iter().map(String::as_str))?;
+    let request = authorize(request, access, users.iter().map(String::as_str)).map_err(no_reply)?;
     otterkeeper_client::resolve(server)
         .await
-        .map_err(|error| error.to_string())?;
+        .map_err(|error| no_reply(error.to_string()))?;
     let tls = access.tls();
-    let connect = dial(server, tls.as_ref());
+    let connect = dial(server, tls.as_ref()).inspect_ok(|_| has_connected.set(true));
     let reply = fetch(connect, server, request, Body::from(body.to_owned()), limit).await;
-    let (code, body) = reply.map_err(|error| error.to_string())?;
+    let (code, body) = reply.map_err(|error| no_reply(error.to_string()))?;
     Ok((code.as_u16(), String::from_utf8_lossy(&body).into_owned()))
 }
 

@@ -93,15 +93,9 @@ impl<'a> Session<'a> {
         self.events_closed = true;
     }
 
-    /// Prints an error, and ignores its exit code.
-    pub(crate) fn report(&self, failure: &Failure) {
-        match failure {
-            Failure::Refused { error, path } => {
-                self.remote
-                    .print_failure(error.name(), &self.explain(*error, path));
-            }
-            failure => drop(self.remote.report(failure)),
-        }
+    /// Prints an error, and returns its exit code.
+    pub(crate) fn report(&self, failure: Failure) -> u8 {
+        self.remote.report(&self.with_cause(failure))
     }
 
     /// The text of the server's error about the znode at `path`, with its cause or with advice.

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::mpsc as channel;
 use std::thread;
 
+use otterkeeper_node::base::words::{last_word, quoted};
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
@@ -174,15 +175,12 @@ impl Completer for Words {
         _: &Context<'_>,
     ) -> rustyline::Result<(usize, Vec<String>)> {
         let typed = line.get(..pos).unwrap_or(line);
-        let start = typed
-            .rfind(char::is_whitespace)
-            .map_or(0, |blank| blank + 1);
-        let word = typed.get(start..).unwrap_or_default();
-        if typed.trim_start() == word {
+        let (start, word) = last_word(typed);
+        if typed[..start].trim_ascii().is_empty() {
             let of_commands = self
                 .commands
                 .iter()
-                .filter(|command| command.starts_with(word));
+                .filter(|command| command.starts_with(&word));
             return Ok((
                 start,
                 of_commands.map(|command| format!("{command} ")).collect(),
@@ -192,12 +190,12 @@ impl Completer for Words {
             return Ok((start, Vec::new()));
         }
         let (answer, answered) = channel::channel();
-        let word = word.to_owned();
         let asked = self.to.send(Typed::Complete { word, answer });
         let paths = asked
             .ok()
             .and_then(|()| answered.recv_timeout(COMPLETION_LIMIT).ok());
-        Ok((start, paths.unwrap_or_default()))
+        let paths = paths.unwrap_or_default();
+        Ok((start, paths.iter().map(|path| quoted(path)).collect()))
     }
 }
 

@@ -31,6 +31,7 @@ use anyhow::Context;
 use clap::builder::TypedValueParser;
 use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
+use otterkeeper_server::os::quoting::shell_word;
 use serde_json::{Value, json};
 
 use self::floor::Floor;
@@ -280,7 +281,7 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
             if args.churn { "more than " } else { "" },
             args.keys,
             args.root,
-            args.root
+            shell_word(&args.root)
         );
     }
     Ok(report(args, &results, servers.len(), keys))

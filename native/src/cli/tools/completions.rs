@@ -58,6 +58,9 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         let name = "otterkeeper";
         shell.write_registration(VARIABLE, name, name, &program, &mut script)?;
     }
+    if args.shell == "bash" {
+        script.extend(include_bytes!("completions.bash"));
+    }
     io::stdout().write_all(&script)?;
     Ok(ExitCode::SUCCESS)
 }
@@ -74,13 +77,22 @@ fn with_znodes(command: Command, place: &'static str) -> Command {
     let place = own.map_or(place, |(_, place)| place);
     let completed = move |arg: Arg| match arg.get_id().as_str() {
         "path" => arg.add(ArgValueCompleter::new(move |typed: &OsStr| {
-            names(&typed.to_string_lossy(), place)
+            names(&unquoted(&typed.to_string_lossy()), place)
         })),
         _ => arg,
     };
     command
         .mut_args(completed)
         .mut_subcommands(move |inner| with_znodes(inner, place))
+}
+
+/// A word as its shell will read it. Its last quote may still be open.
+fn unquoted(typed: &str) -> String {
+    let closed = ["", "'", "\""].map(|quote| format!("{typed}{quote}"));
+    match closed.iter().find_map(|word| shlex::split(word)).as_deref() {
+        Some([word]) => word.clone(),
+        _ => typed.to_owned(),
+    }
 }
 
 /// The znodes whose paths begin with what was typed: whole paths, or names below `place`.

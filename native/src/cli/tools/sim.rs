@@ -15,6 +15,7 @@ use std::time::Instant;
 
 use anyhow::Context;
 use clap::builder::PossibleValuesParser;
+use otterkeeper_server::os::quoting::shell_word;
 use otterkeeper_sim::scenario::FailingRun;
 use otterkeeper_sim::sim::HardPaths;
 use otterkeeper_sim::sim::swarm::{Profile, Reached, SeedOptions, SeedOutcome, simulate_seed};
@@ -194,7 +195,7 @@ fn record(seed: u64, options: &SeedOptions, path: &PathBuf) -> anyhow::Result<()
     errln!(
         "wrote seed {seed} to {}; replay it with: otterkeeper replay {}",
         path.display(),
-        path.display()
+        shell_word(path.display())
     );
     Ok(())
 }

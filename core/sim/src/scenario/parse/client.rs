@@ -86,8 +86,12 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
             watch,
         })
     };
-    let create = |path: &str, rest, mode| Request::Write(Op::create(path, data(rest), mode));
-    let set = |path: &str, rest, version| Request::Write(Op::set_data(path, data(rest), version));
+    let create = |path: &str, rest, mode| {
+        data(rest).map(|data| Request::Write(Op::create(path, data, mode)))
+    };
+    let set = |path: &str, rest, version| {
+        data(rest).map(|data| Request::Write(Op::set_data(path, data, version)))
+    };
     let request = match *words {
         ["at", id] => {
             let node = node(sim, id)?;
@@ -118,13 +122,13 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
                 fenced: keyword == "store-fenced",
             });
         }
-        ["create", path, ref rest @ ..] => create(path, rest, CreateMode::Persistent),
-        ["create-ephemeral", path, ref rest @ ..] => create(path, rest, CreateMode::Ephemeral),
+        ["create", path, ref rest @ ..] => create(path, rest, CreateMode::Persistent)?,
+        ["create-ephemeral", path, ref rest @ ..] => create(path, rest, CreateMode::Ephemeral)?,
         ["create-sequential", path, ref rest @ ..] => {
-            create(path, rest, CreateMode::PersistentSequential)
+            create(path, rest, CreateMode::PersistentSequential)?
         }
-        ["set", path, ref rest @ ..] => set(path, rest, -1),
-        ["set-if", version, path, ref rest @ ..] => set(path, rest, version_of(version)?),
+        ["set", path, ref rest @ ..] => set(path, rest, -1)?,
+        ["set-if", version, path, ref rest @ ..] => set(path, rest, version_of(version)?)?,
         ["delete", path] => Request::Write(Op::delete(path, -1)),
         ["get", path] => read(ReadKind::Data, path, false),
         ["get-watch", path] => read(ReadKind::Data, path, true),
@@ -209,9 +213,14 @@ fn command(words: &[&str]) -> Option<RecipeCommand> {
     })
 }
 
-fn data(words: &[&str]) -> Option<Bytes> {
-    let first = words.first()?;
-    Some(first.to_string().into_bytes().into())
+fn data(words: &[&str]) -> Result<Option<Bytes>, String> {
+    match words {
+        [] => Ok(None),
+        [value] => Ok(Some(value.to_string().into())),
+        [_, surplus, ..] => Err(alloc::format!(
+            "a value is one word, but {surplus} follows it"
+        )),
+    }
 }
 
 fn version_of(text: &str) -> Result<i32, String> {

@@ -14,9 +14,9 @@ use super::survey::{
     Answer, Answers, error_text, leader_of, no_leader, reachable, several_clusters, status_of,
     statuses, survey,
 };
-use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::failure::{UNKNOWN, UNREACHABLE};
 use crate::cli::remote::Servers;
-use crate::cli::remote::http::send_json;
+use crate::cli::remote::http::{NoReply, send_json};
 use crate::cli::remote::protection::Access;
 
 /// Time limit for a request that copies no data.
@@ -131,12 +131,16 @@ impl<'a> Leader<'a> {
             Ok((200 | 204, body)) => Ok(body),
             Ok((307, _)) => Err(Failed(1, "the leader has changed: try again".into())),
             Ok((_, why)) if is_outcome_unknown(&error_text(&why)) => Err(Failed(
-                UNREACHABLE,
+                UNKNOWN,
                 format!("{}; see `otterkeeper cluster status`", error_text(&why)),
             )),
             Ok((_, why)) => Err(Failed(1, error_text(&why))),
-            Err(why) => Err(Failed(
-                UNREACHABLE,
+            Err(NoReply {
+                why,
+                may_have_changed: false,
+            }) => Err(Failed(UNREACHABLE, format!("{}: {why}", self.server))),
+            Err(NoReply { why, .. }) => Err(Failed(
+                UNKNOWN,
                 format!(
                     "{}: {why}; `otterkeeper cluster status` shows whether the change was made",
                     self.server

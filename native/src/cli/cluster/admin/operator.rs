@@ -1,18 +1,19 @@
 //! What the commands that change the cluster share: their servers, and the form of their outcome.
 
 use core::time::Duration;
-use std::io::{self, Write};
 use std::process::ExitCode;
 
+use otterkeeper_node::internal::is_outcome_unknown;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::survey::error_text;
-use crate::cli::console::failure::{FAILED, UNREACHABLE};
+use crate::cli::console::failure::{FAILED, UNKNOWN, UNREACHABLE};
+use crate::cli::console::print::{doneln, outln};
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Servers;
-use crate::cli::remote::http::exchange_within;
+use crate::cli::remote::http::{NoReply, send_json};
 
 /// More than a server waits for the cluster.
 const LIMIT: Duration = Duration::from_secs(15);
@@ -38,53 +39,52 @@ impl Operator {
     ) -> anyhow::Result<ExitCode> {
         let runtime = tokio::runtime::LocalRuntime::new()?;
         match runtime.block_on(work) {
-            Ok(done) => self.done(&done),
-            Err(Failed(code, why)) => self.failed(code, &why),
-        }
-    }
-
-    /// Prints what was done.
-    fn done(&self, text: &str) -> anyhow::Result<ExitCode> {
-        match self.json {
-            true => writeln!(io::stdout(), "{}", json!({ "done": text }))?,
-            false => writeln!(io::stdout(), "{text}")?,
+            Ok(done) if self.json => doneln!("{}", json!({ "done": done })),
+            Ok(done) => doneln!("{done}"),
+            Err(Failed(code, why)) => return Ok(self.failed(code, &why)),
         }
         Ok(ExitCode::SUCCESS)
     }
 
-    /// Prints why nothing was done. The exit code says whether a member has refused it or none was reached.
-    pub(super) fn failed(&self, code: u8, why: &str) -> anyhow::Result<ExitCode> {
-        match self.json {
-            true => {
-                let error = if code == UNREACHABLE {
-                    "UNREACHABLE"
-                } else {
-                    "REFUSED"
-                };
-                writeln!(
-                    io::stdout(),
-                    "{}",
-                    json!({ "error": error, "message": why })
-                )?;
-            }
-            false => print_error(why),
+    /// Prints why the command has failed.
+    pub(super) fn failed(&self, code: u8, why: &str) -> ExitCode {
+        if self.json {
+            let error = match code {
+                UNREACHABLE => "UNREACHABLE",
+                UNKNOWN => "OUTCOME_UNKNOWN",
+                _ => "REFUSED",
+            };
+            outln!("{}", json!({ "error": error, "message": why }));
+        } else {
+            print_error(why);
         }
-        Ok(ExitCode::from(code))
+        ExitCode::from(code)
     }
 }
 
 /// Asks the first server that is available.
 pub(super) async fn ask(servers: &Servers, method: &str, path: &str) -> Result<String, Failed> {
-    let mut reasons = Vec::new();
+    let (mut reasons, mut may_be_made) = (Vec::new(), false);
     for server in &servers.server {
-        match exchange_within(LIMIT, &servers.access, server, (method, path), &[]).await {
+        let why = match send_json(LIMIT, &servers.access, server, (method, path), "").await {
             Ok((200..300, body)) => return Ok(body),
-            Ok((503, body)) => reasons.push(format!("{server}: {}", error_text(&body))),
+            Ok((503, body)) => {
+                may_be_made |= is_outcome_unknown(&error_text(&body));
+                error_text(&body)
+            }
             Ok((_, body)) => return Err(Failed(FAILED, error_text(&body))),
-            Err(why) => reasons.push(format!("{server}: {why}")),
-        }
+            Err(NoReply {
+                why,
+                may_have_changed,
+            }) => {
+                may_be_made |= may_have_changed;
+                why
+            }
+        };
+        reasons.push(format!("{server}: {why}"));
     }
-    Err(Failed(UNREACHABLE, reasons.join("; ")))
+    let code = if may_be_made { UNKNOWN } else { UNREACHABLE };
+    Err(Failed(code, reasons.join("; ")))
 }
 
 /// Like [`ask`], for a reply in JSON.

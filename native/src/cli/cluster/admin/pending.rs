@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::leader::Leader;
 use super::operator::Failed;
 use super::outcome::{Goal, Request};
-use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::failure::{UNKNOWN, UNREACHABLE};
 use crate::cli::console::print::errln;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
@@ -56,8 +56,8 @@ pub(super) async fn change(
         outcome = watch.follow() => return outcome,
     };
     // The change outlives the leader that was asked.
-    let is_pending =
-        watch.last.is_some() && (failed.0 == UNREACHABLE || failed.1.contains(STILL_PENDING));
+    let is_pending = watch.last.is_some()
+        && (matches!(failed.0, UNKNOWN | UNREACHABLE) || failed.1.contains(STILL_PENDING));
     watch.is_dropped = watch.request.is_some() && is_outcome_unknown(&failed.1);
     if is_pending || watch.is_dropped {
         return watch.follow().await;
@@ -181,7 +181,7 @@ impl<'a> Watch<'a> {
             Failed(1, still_pending(id))
         } else {
             let why = "timed out; `otterkeeper cluster status` shows whether the change was made";
-            Failed(UNREACHABLE, why.into())
+            Failed(UNKNOWN, why.into())
         })
     }
 

@@ -1,6 +1,5 @@
 //! `otterkeeper cluster sessions` and `cluster end-session`.
 
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
@@ -8,6 +7,7 @@ use otterkeeper_api::clients::{LONGEST_LIST, Sessions};
 
 use super::operator::{Failed, Operator, ask};
 use crate::cli::args::values::session_id;
+use crate::cli::console::print::outln;
 
 #[derive(clap::Args)]
 pub(super) struct End {
@@ -41,7 +41,7 @@ pub(super) fn list(operator: &Operator) -> anyhow::Result<ExitCode> {
         let path = format!("/api/v1/sessions?limit={LONGEST_LIST}&after={after}");
         let page: Sessions = match runtime.block_on(ask(&operator.servers, "GET", &path)) {
             Ok(body) => serde_json::from_str(&body)?,
-            Err(Failed(code, why)) => return operator.failed(code, &why),
+            Err(Failed(code, why)) => return Ok(operator.failed(code, &why)),
         };
         all.sessions.extend(page.sessions);
         (all.missing, next) = (page.missing, page.next);
@@ -51,7 +51,7 @@ pub(super) fn list(operator: &Operator) -> anyhow::Result<ExitCode> {
     } else {
         table(&all)
     };
-    writeln!(io::stdout(), "{text}")?;
+    outln!("{text}");
     Ok(ExitCode::SUCCESS)
 }
 

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::operator::{Failed, Operator};
 use super::survey::{error_text, no_leader, reachable, several_clusters, survey};
 use crate::cli::args::time_spans;
-use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::failure::{UNKNOWN, UNREACHABLE};
 use crate::cli::console::print::errln;
 use crate::cli::remote::http::exchange;
 
@@ -96,7 +96,7 @@ impl Args {
             }
             Ok((_, body)) => Err(failed(1, &error_text(&body))),
             Err(why) => Err(failed(
-                UNREACHABLE,
+                UNKNOWN,
                 &format!("{why}. The mirror may still take over: repeat this command"),
             )),
         }

@@ -1,14 +1,15 @@
 //! `otterkeeper cluster top`: the busiest clients and paths of all members.
 
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
 use indicatif::DecimalBytes;
 use otterkeeper_api::top::{BusyClient, LONGEST_TOP, Order, Rates, Top};
+use otterkeeper_server::os::quoting::inline;
 
 use super::operator::{Failed, Operator, ask_json};
 use crate::cli::console::print::errln;
+use crate::cli::console::print::outln;
 use crate::cli::remote::Servers;
 
 #[derive(clap::Args)]
@@ -38,14 +39,14 @@ pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::LocalRuntime::new()?;
     let top = match runtime.block_on(fetch(&args.operator.servers, args.limit.into(), order)) {
         Ok(top) => top,
-        Err(Failed(code, why)) => return args.operator.failed(code, &why),
+        Err(Failed(code, why)) => return Ok(args.operator.failed(code, &why)),
     };
     let text = if args.operator.json {
         serde_json::to_string(&top)?
     } else {
         tables(&top)
     };
-    writeln!(io::stdout(), "{text}")?;
+    outln!("{text}");
     for id in &top.missing {
         errln!("warning: member {id} is left out, because it is not responding");
     }
@@ -76,7 +77,7 @@ fn tables(top: &Top) -> String {
     let paths = top
         .paths
         .iter()
-        .map(|busy| (vec![printable(&busy.path)], busy.load));
+        .map(|busy| (vec![inline(&busy.path)], busy.load));
     let members = top.members.iter().map(|member| {
         (
             vec![member.id.to_string(), member.connections.to_string()],
@@ -110,10 +111,5 @@ pub(in crate::cli::cluster) fn bytes(load: Rates) -> DecimalBytes {
 
 /// A client's logins, if it has any.
 pub(in crate::cli::cluster) fn identities(client: &BusyClient) -> Option<String> {
-    (!client.identities.is_empty()).then(|| printable(&client.identities.join(", ")))
-}
-
-/// Clients choose their names and paths, which must not be able to control the terminal.
-fn printable(text: &str) -> String {
-    text.replace(char::is_control, "\u{FFFD}")
+    (!client.identities.is_empty()).then(|| inline(&client.identities.join(", ")))
 }

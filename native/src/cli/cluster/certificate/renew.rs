@@ -1,7 +1,7 @@
 //! `otterkeeper certificate renew`. The key stays the same, so one rename replaces everything, and a running server never
 //! sees a certificate with the wrong key.
 
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
@@ -17,6 +17,7 @@ use x509_parser::asn1_rs::Oid;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 use super::{AUTHORITY, AUTHORITY_DAYS, DAYS, params, read_authority};
+use crate::cli::console::print::doneln;
 
 /// Renews these certificates. If one of them cannot be renewed, none is replaced.
 pub(super) fn renew(directory: &Path, names: &[String], days: Option<u32>) -> anyhow::Result<()> {
@@ -46,7 +47,7 @@ pub(super) fn renew(directory: &Path, names: &[String], days: Option<u32>) -> an
     for (file, path) in renewed {
         let unusable = || format!("cannot write to {}", path.display());
         file.keep().with_context(unusable)?;
-        writeln!(io::stdout(), "{}", path.display())?;
+        doneln!("{}", path.display());
     }
     Ok(())
 }

@@ -1,7 +1,6 @@
 //! `otterkeeper dev kill 2` and the other commands that ask a running supervisor for a fault or a repair.
 
 use core::time::Duration;
-use std::io::{self, Write};
 use std::process::ExitCode;
 use std::time::Instant;
 
@@ -18,6 +17,7 @@ use tokio::time::sleep;
 
 use crate::cli::args::values::{server, session_id};
 use crate::cli::console::failure::{FAILED, MISUSED, UNREACHABLE};
+use crate::cli::console::print::doneln;
 use crate::cli::console::terminal::print_error;
 
 const REPLY_TIME: Duration = Duration::from_secs(15);
@@ -141,7 +141,7 @@ pub(super) async fn run(control: Control) -> anyhow::Result<ExitCode> {
             return Ok(ExitCode::from(code));
         }
     };
-    writeln!(io::stdout(), "{text}")?;
+    doneln!("{text}");
     Ok(ExitCode::SUCCESS)
 }
 

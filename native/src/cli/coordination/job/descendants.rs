@@ -1,15 +1,16 @@
-//! The processes that a command has started, at any depth. On Linux, this process adopts those
+//! The processes that a command has started, at any depth. On Linux, its guardian adopts those
 //! whose parent has ended, so that each of them is below it in the tree of `/proc`. Elsewhere the
 //! command has a process group of its own, unless it shares a terminal with its user.
 
 use core::fmt;
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::io::{IsTerminal, stdin};
+use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use nix::sys::signal::{Signal, kill, killpg};
-use nix::unistd::{Pid, getpgrp, getpid, getsid};
+use nix::unistd::{Pid, getpgrp};
+use rustix::process::{WaitOptions, wait};
 
 /// A process that has not ended. Without `/proc`, it may stand for a whole group.
 pub(super) struct Process {
@@ -20,6 +21,7 @@ pub(super) struct Process {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
 pub(super) enum State {
     /// It runs or sleeps, and so reacts to a signal as soon as it is scheduled.
     Responsive,
@@ -37,6 +39,19 @@ impl Process {
     pub(super) fn send(&self, signal: Signal) -> nix::Result<()> {
         kill(Pid::from_raw(self.id), signal)
     }
+
+    /// Whether it still runs, and has not become a daemon.
+    #[cfg(target_os = "linux")]
+    pub(super) fn goes_on(&self) -> bool {
+        let stat = procfs::process::Process::new(self.id).and_then(|process| process.stat());
+        stat.is_ok_and(|stat| !linux::is_daemon(&stat) && linux::process(&stat).is_some())
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    pub(super) fn goes_on(&self) -> bool {
+        // Without a signal, `kill` only checks that its target exists.
+        kill(Pid::from_raw(self.id), None).is_ok()
+    }
 }
 
 impl fmt::Display for Process {
@@ -45,130 +60,128 @@ impl fmt::Display for Process {
     }
 }
 
-/// Prepares to find all that a command starts. To be called before the command starts.
-#[cfg(target_os = "linux")]
-pub(super) fn adopt(_command: &mut Command) {
-    // Linux has had this since 3.4. Without it, orphans are not found.
+/// Makes this process the parent of all orphans below it, where the system can.
+pub(super) fn adopt_orphans() {
+    #[cfg(target_os = "linux")]
     let _ = nix::sys::prctl::set_child_subreaper(true);
 }
 
-/// Gives the command a process group of its own, unless it may need to read from a terminal.
-#[cfg(not(target_os = "linux"))]
-pub(super) fn adopt(command: &mut Command) {
-    use std::io::{IsTerminal, stdin};
-    use std::os::unix::process::CommandExt;
-
-    if !stdin().is_terminal() {
+/// Without adoption, gives a command its own process group, unless it may read from a terminal.
+pub(super) fn set_apart(command: &mut Command) {
+    if !cfg!(target_os = "linux") && !stdin().is_terminal() {
         command.process_group(0);
     }
 }
 
-/// Removes adopted processes that have ended from the system's table, and leaves `command` to its
-/// `Child`.
-#[cfg(target_os = "linux")]
-pub(super) fn reap(command: Option<i32>) {
-    use nix::sys::wait::{WaitPidFlag, waitpid};
-
+/// Removes the children that have ended from the system's table, and passes on the ID and the wait
+/// status of each. Returns whether any child is left.
+pub(super) fn reap(mut on_end: impl FnMut(i32, i32)) -> bool {
     loop {
-        // SAFETY: zeroes are a valid siginfo_t, which the call may write to. `rustix` does not
-        // expose the pid, and `nix` loses it if a real-time signal ended the process.
-        let ended = unsafe {
-            let mut info: libc::siginfo_t = core::mem::zeroed();
-            let options = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT;
-            match libc::waitid(libc::P_ALL, 0, &raw mut info, options) {
-                0 => info.si_pid(),
-                _ => 0,
+        match wait(WaitOptions::NOHANG) {
+            Ok(Some((id, status))) => on_end(id.as_raw_nonzero().get(), status.as_raw()),
+            outcome => return outcome.is_ok(),
+        }
+    }
+}
+
+/// Where a command's processes are found.
+#[expect(dead_code, reason = "each system needs only some of the fields")]
+pub(super) struct Descendants {
+    ancestor: i32,
+    /// Processes below the ancestor that are not the command's, nor is anything below them.
+    strangers: BTreeSet<i32>,
+    command: i32,
+}
+
+impl Descendants {
+    pub(super) const fn of(guardian: u32, command: i32) -> Self {
+        Self {
+            ancestor: guardian.cast_signed(),
+            strangers: BTreeSet::new(),
+            command,
+        }
+    }
+
+    /// The processes below this one, such as the `tee` of `otterkeeper ... > >(tee log)`.
+    pub(super) fn strangers() -> BTreeSet<i32> {
+        if !reap(|_, _| ()) || !cfg!(target_os = "linux") {
+            return BTreeSet::new();
+        }
+        let all = Self::of(std::process::id(), 0).list(true);
+        all.iter().map(|process| process.id).collect()
+    }
+
+    /// Follows the processes to this one, which has adopted them after their guardian's death.
+    pub(super) fn adopt(&mut self, strangers: BTreeSet<i32>) {
+        (self.ancestor, self.strangers) = (std::process::id().cast_signed(), strangers);
+    }
+
+    /// The command's processes, parents first. Daemons are those that have left our session.
+    #[cfg(target_os = "linux")]
+    pub(super) fn list(&self, with_daemons: bool) -> Vec<Process> {
+        let mut children = std::collections::BTreeMap::<i32, Vec<Process>>::new();
+        let all = procfs::process::all_processes().into_iter().flatten();
+        for stat in all.filter_map(|process| process.ok()?.stat().ok()) {
+            if !self.strangers.contains(&stat.pid) && (with_daemons || !linux::is_daemon(&stat)) {
+                let siblings = children.entry(stat.ppid).or_default();
+                siblings.extend(linux::process(&stat));
             }
-        };
-        if ended == 0 || Some(ended) == command {
-            return;
         }
-        let _ = waitpid(Pid::from_raw(ended), Some(WaitPidFlag::WNOHANG));
+        let mut found = children.remove(&self.ancestor).unwrap_or_default();
+        let mut next = 0;
+        while let Some(parent) = found.get(next) {
+            found.extend(children.remove(&parent.id).unwrap_or_default());
+            next += 1;
+        }
+        found
     }
-}
 
-/// Orphans belong to the system's first process, which removes them.
-#[cfg(not(target_os = "linux"))]
-pub(super) const fn reap(_command: Option<i32>) {}
-
-/// The command's processes, parents first. Daemons are those that have left our session.
-pub(super) fn list(command: i32, with_daemons: bool) -> Vec<Process> {
-    if cfg!(target_os = "linux") && Path::new("/proc/self/stat").exists() {
-        return list_from_proc(with_daemons);
+    #[cfg(not(target_os = "linux"))]
+    pub(super) fn list(&self, _with_daemons: bool) -> Vec<Process> {
+        let (command, state) = (self.command, State::Other);
+        let candidates = [(-command, Pid::from_raw(command)), (command, getpgrp())];
+        let candidates = candidates.map(|(id, group)| Process { id, state, group });
+        Vec::from_iter(candidates.into_iter().find(Process::goes_on))
     }
-    let candidates = [(-command, Pid::from_raw(command)), (command, getpgrp())];
-    // Without a signal, `kill` only checks that its target exists.
-    let found = candidates
-        .into_iter()
-        .find(|(id, _)| kill(Pid::from_raw(*id), None).is_ok());
-    let state = State::Other;
-    Vec::from_iter(found.map(|(id, group)| Process { id, state, group }))
-}
 
-/// Sends a signal to all of the command's processes.
-pub(super) fn send(command: i32, signal: Signal) {
-    for process in list(command, true) {
-        let _ = process.send(signal);
-    }
-}
-
-/// Passes a terminal's signal on to the process groups that it has missed, such as `timeout`'s.
-pub(super) fn send_to_other_groups(command: i32, signal: Signal) {
-    let others = list(command, true).into_iter();
-    let others = others.filter(|process| !process.is_in_our_group());
-    for group in BTreeSet::from_iter(others.map(|process| process.group)) {
-        let _ = killpg(group, signal);
-    }
-}
-
-fn list_from_proc(with_daemons: bool) -> Vec<Process> {
-    let our_session = getsid(None).map_or(-1, Pid::as_raw);
-    let mut children: BTreeMap<i32, Vec<Process>> = BTreeMap::new();
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    for stat in entries.filter_map(|entry| Stat::read(entry.file_name().to_str()?)) {
-        if with_daemons || stat.session == our_session {
-            children.entry(stat.parent).or_default().push(stat.process);
+    /// Sends a signal to all of the command's processes.
+    pub(super) fn send(&self, signal: Signal) {
+        for process in self.list(true) {
+            let _ = process.send(signal);
         }
     }
-    let mut found = children.remove(&getpid().as_raw()).unwrap_or_default();
-    let mut next = 0;
-    while let Some(parent) = found.get(next) {
-        found.extend(children.remove(&parent.id).unwrap_or_default());
-        next += 1;
+
+    /// Passes a terminal's signal on to the process groups that it has missed, such as `timeout`'s.
+    pub(super) fn send_to_other_groups(&self, signal: Signal) {
+        let others = self.list(true).into_iter();
+        let others = others.filter(|process| !process.is_in_our_group());
+        for group in BTreeSet::from_iter(others.map(|process| process.group)) {
+            let _ = killpg(group, signal);
+        }
     }
-    found
 }
 
-/// The contents of `/proc/PID/stat`.
-struct Stat {
-    process: Process,
-    parent: i32,
-    session: i32,
-}
+#[cfg(target_os = "linux")]
+mod linux {
+    use nix::unistd::{Pid, getsid};
+    use procfs::process::Stat;
 
-impl Stat {
+    use super::{Process, State};
+
+    pub(super) fn is_daemon(stat: &Stat) -> bool {
+        getsid(None) != Ok(Pid::from_raw(stat.session))
+    }
+
     /// Returns `None` if the process has ended.
-    fn read(id: &str) -> Option<Self> {
-        let id = id.parse().ok()?;
-        let stat = fs::read(format!("/proc/{id}/stat")).ok()?;
-        let stat = String::from_utf8_lossy(&stat);
-        // The name of the program is in parentheses, and may contain some itself.
-        let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
-        let state = fields.next()?;
-        let mut number = |skipped| fields.nth(skipped)?.parse::<i32>().ok();
-        let (parent, group, session, threads) = (number(0)?, number(0)?, number(0)?, number(13)?);
-        let state = match state {
-            "R" | "S" => State::Responsive,
-            "T" => State::Stopped,
+    pub(super) fn process(stat: &Stat) -> Option<Process> {
+        let state = match stat.state {
+            'R' | 'S' => State::Responsive,
+            'T' => State::Stopped,
             // Other threads can outlive the first one, whose state this is.
-            "Z" | "X" if threads <= 1 => return None,
+            'Z' | 'X' if stat.num_threads <= 1 => return None,
             _ => State::Other,
         };
-        let group = Pid::from_raw(group);
-        Some(Self {
-            process: Process { id, state, group },
-            parent,
-            session,
-        })
+        let (id, group) = (stat.pid, Pid::from_raw(stat.pgrp));
+        Some(Process { id, state, group })
     }
 }

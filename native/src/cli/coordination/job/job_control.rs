@@ -10,7 +10,7 @@ use std::time::Instant;
 use nix::errno::Errno;
 use nix::sys::signal::{SigHandler, Signal, raise};
 
-use super::descendants::{self, State};
+use super::descendants::{Descendants, State};
 use crate::cli::console::signals::{Handlers, is_ignored};
 use crate::cli::console::terminal::print_error;
 
@@ -59,9 +59,9 @@ impl JobControl {
 
     /// Takes the next step towards a suspension, if one is requested. The last step returns when
     /// this process is continued.
-    pub(super) fn advance(&mut self, command: i32) -> Progress {
+    pub(super) fn advance(&mut self, processes: &Descendants) -> Progress {
         if REQUEST.load(Ordering::SeqCst) != 0 {
-            match self.stop_processes(command) {
+            match self.stop_processes(processes) {
                 Ok(false) => return Progress::Stopping,
                 Ok(true) => stop_this_process(),
                 Err(why) => {
@@ -77,8 +77,8 @@ impl JobControl {
     }
 
     /// Continues the processes that the suspension has stopped.
-    pub(super) fn resume(&mut self, command: i32) {
-        for process in descendants::list(command, true) {
+    pub(super) fn resume(&mut self, processes: &Descendants) {
+        for process in processes.list(true) {
             if process.is_in_our_group() || self.stopped.contains(&process.id) {
                 let _ = process.send(Signal::SIGCONT);
             }
@@ -87,11 +87,11 @@ impl JobControl {
     }
 
     /// Returns whether none of the processes can run any more.
-    fn stop_processes(&mut self, command: i32) -> Result<bool, String> {
+    fn stop_processes(&mut self, processes: &Descendants) -> Result<bool, String> {
         let since = self.stopping_since.get_or_insert_with(Instant::now);
         let is_overdue = since.elapsed() > TIME_TO_STOP;
         let mut are_stopped = true;
-        for process in descendants::list(command, true) {
+        for process in processes.list(true) {
             if process.state == State::Stopped {
                 continue;
             }

@@ -30,7 +30,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    args.remote.run(async |session| {
+    args.remote.for_listing().run(async |session| {
         if args.count {
             count(session, &args.path).await
         } else {

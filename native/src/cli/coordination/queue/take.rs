@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::cli::args::payload::in_json;
 use crate::cli::args::time_spans::or_seconds;
-use crate::cli::console::failure::{FAILED, Failure};
+use crate::cli::console::failure::{FAILED, Failure, UNKNOWN};
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
 use crate::cli::coordination::job::{
@@ -23,8 +23,8 @@ use crate::cli::coordination::job::{
 };
 use crate::cli::coordination::lock::{REPLY_TIME, elapsed, name, overdue, place};
 use crate::cli::coordination::options::RecipeRemote;
-use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
+use crate::cli::remote::{Output, Session};
 
 /// Time between two checks for a free entry, once `--wait` is over.
 const POLL: Duration = Duration::from_millis(100);
@@ -57,7 +57,9 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    args.remote.run(async |session| {
+    let mut remote = args.remote.into_remote();
+    remote.output = Output::OnlyCopy;
+    remote.run(async |session| {
         let mut signals = Signals::listen_to_all();
         let mut entry = claim(session, &args.path, args.wait, &mut signals).await?;
         if args.command.is_empty() {
@@ -175,7 +177,7 @@ async fn work(
             pending::<()>().await;
         }
     };
-    let (why, failure) = match options.run(&mut command, input, hold, lost, signals).await {
+    let (why, failure) = match options.run(command, input, hold, lost, signals).await {
         Err(error) => (error.to_string(), Failure::Reported(not_started(&error))),
         Ok(Ending::Lost) => (
             "stopped before it finished".into(),
@@ -225,12 +227,12 @@ async fn finish(entry: EntryGuard, signals: &mut Signals) -> Result<(), Failure>
             if is_finished? {
                 return Ok(());
             }
-            "the session expired, or the claim was deleted,"
+            "the session expired, or the claim was deleted"
         }
         _ = signals.next() => "this command was interrupted",
     };
     print_error(&format!(
-        "{why} before the entry was deleted; another consumer may take it again"
+        "{why}, so the entry may not have been deleted; another consumer may take it again"
     ));
-    Err(signals.failure_or(FAILED))
+    Err(signals.failure_or(UNKNOWN))
 }

@@ -36,6 +36,8 @@ pub(super) struct Tally {
     pub(super) counters_lost: u64,
     /// Znodes whose versions could not be restored, for the same reasons.
     pub(super) versions_lost: u64,
+    /// TTL znodes that existed with another type or TTL, which they keep.
+    pub(super) ttls_lost: u64,
 }
 
 /// A znode to create.
@@ -89,20 +91,21 @@ impl Znode {
         }
     }
 
-    /// The operations that replace data and ACL of an existing znode.
-    fn overwrite(&self) -> Vec<Op> {
-        vec![self.set(self.data()), self.set_acl()]
+    /// The operations that replace data and ACL of an existing znode, if both have this version.
+    fn overwrite(&self, version: i32) -> Vec<Op> {
+        let set = Op::set_data(self.path.clone(), self.data(), version);
+        vec![set, self.set_acl(version)]
     }
 
-    pub(super) fn set(&self, data: Option<Bytes>) -> Op {
+    fn set(&self, data: Option<Bytes>) -> Op {
         Op::set_data(self.path.clone(), data, -1)
     }
 
-    pub(super) fn set_acl(&self) -> Op {
+    pub(super) fn set_acl(&self, version: i32) -> Op {
         Op::SetAcl {
             path: self.path.clone(),
             acl: self.line.acl.clone(),
-            version: -1,
+            version,
         }
     }
 }
@@ -152,7 +155,8 @@ impl Batch {
         BATCH <= self.ops || BATCH_BYTES <= self.bytes
     }
 
-    /// Sends the transaction. With `overwrite`, some of the znodes may exist.
+    /// Sends the transaction. With `overwrite`, some of the znodes may exist. Without it, only
+    /// the root may, and nobody must have set it.
     pub(super) async fn send(
         &mut self,
         session: &Session<'_>,
@@ -163,18 +167,17 @@ impl Batch {
         let Some(first) = znodes.first() else {
             return Ok(());
         };
-        let present = match overwrite || first.path == "/" {
-            true => {
-                let paths: Vec<&str> = znodes.iter().map(|znode| &*znode.path).collect();
-                existing(session, &paths).await?
-            }
-            false => HashMap::new(),
+        let present = if overwrite {
+            let paths: Vec<&str> = znodes.iter().map(|znode| &*znode.path).collect();
+            existing(session, &paths).await?
+        } else {
+            HashMap::from([("/", Stat::default())])
         };
         let (mut ops, mut overwritten) = (Vec::new(), 0);
         for znode in &znodes {
             if present.contains_key(&*znode.path) {
                 overwritten += 1;
-                ops.extend(znode.overwrite());
+                ops.extend(znode.overwrite(if overwrite { -1 } else { 0 }));
             } else {
                 ops.extend(znode.create());
             }

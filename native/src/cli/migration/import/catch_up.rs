@@ -6,6 +6,7 @@ use otterkeeper_node::request::{CreateMode, Error, Op, Request, Stat};
 use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
 
+use super::Import;
 use super::batch::{LOOKUPS, Tally, Znode, existing};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::progress::progress;
@@ -15,23 +16,23 @@ use crate::cli::remote::Session;
 /// Children created and deleted in one transaction to advance a counter.
 const STEP: u32 = 1_000;
 /// Limit on the children created for one counter. Ten million take ten thousand transactions.
-const MOST_MADE: u32 = 10_000_000;
+pub(super) const MOST_MADE: u32 = 10_000_000;
 /// Limit on the writes for one version.
 const MOST_SET: i32 = 100_000;
 
 /// Restores the counters and versions of the znodes.
 pub(super) async fn catch_up(
     session: &Session<'_>,
-    znodes: impl Iterator<Item = Result<Znode, Failure>>,
-    total: u64,
+    import: &Import,
     tally: &mut Tally,
 ) -> Result<(), Failure> {
-    let bar = progress(Some(total), "counters and versions");
+    let bar = progress(Some(import.contents.znodes), "counters and versions");
     let is_behind = |znode: &Znode| {
         let line = &znode.line;
         0 < line.children_made || 0 < line.version || 0 < line.acl_version
     };
-    let mut behind = znodes
+    let mut behind = import
+        .znodes()?
         .inspect(|_| bar.inc(1))
         .filter(|znode| znode.as_ref().map_or(true, is_behind));
     loop {
@@ -42,12 +43,12 @@ pub(super) async fn catch_up(
         }
         let paths: Vec<&str> = some.iter().map(|znode| &*znode.path).collect();
         let stats = existing(session, &paths).await?;
-        let restored = some.iter().filter_map(|znode| {
-            let stat = stats.get(&*znode.path)?;
-            Some(try_join(
+        let restored = some.iter().map(|znode| {
+            let stat = stats.get(&*znode.path);
+            try_join(
                 count(session, znode, stat),
-                age(session, znode, stat),
-            ))
+                age(session, import, znode, stat),
+            )
         });
         for (counter, versions) in try_join_all(restored).await? {
             for (moved, kept, lost) in [
@@ -81,7 +82,7 @@ fn moved(outcome: Result<(), Failure>) -> Result<Moved, Failure> {
     match outcome {
         Ok(()) => Ok(Moved::Yes),
         Err(Failure::Refused {
-            error: Error::NoAuth | Error::QuotaExceeded,
+            error: Error::NoAuth | Error::QuotaExceeded | Error::BadVersion | Error::NoNode,
             ..
         }) => Ok(Moved::Lost),
         Err(failure) => Err(failure),
@@ -89,11 +90,14 @@ fn moved(outcome: Result<(), Failure>) -> Result<Moved, Failure> {
 }
 
 /// Creates and deletes children until the counter has its old value.
-async fn count(session: &Session<'_>, znode: &Znode, stat: &Stat) -> Result<Moved, Failure> {
-    let missing = znode
-        .line
-        .children_made
-        .saturating_sub(children_created(stat));
+/// There is no `stat` if the znode's ACL hides it.
+async fn count(
+    session: &Session<'_>,
+    znode: &Znode,
+    stat: Option<&Stat>,
+) -> Result<Moved, Failure> {
+    let created = stat.map_or(0, children_created);
+    let missing = znode.line.children_made.saturating_sub(created);
     match missing {
         0 => Ok(Moved::No),
         1..=MOST_MADE => moved(make_and_delete(session, &znode.path, missing).await),
@@ -118,7 +122,16 @@ async fn make_and_delete(session: &Session<'_>, at: &str, mut times: u32) -> Res
 }
 
 /// Writes ACL and data again until their versions have the old values.
-async fn age(session: &Session<'_>, znode: &Znode, stat: &Stat) -> Result<Moved, Failure> {
+async fn age(
+    session: &Session<'_>,
+    import: &Import,
+    znode: &Znode,
+    stat: Option<&Stat>,
+) -> Result<Moved, Failure> {
+    let is_root = znode.path == "/";
+    let Some(stat) = stat.filter(|_| !(is_root && import.keeps_root)) else {
+        return Ok(Moved::No);
+    };
     let ZnodeLine {
         version,
         acl_version,
@@ -132,7 +145,16 @@ async fn age(session: &Session<'_>, znode: &Znode, stat: &Stat) -> Result<Moved,
         return Ok(Moved::No);
     }
     let possible = 0..=MOST_SET;
-    if !possible.contains(&sets) || !possible.contains(&lists) {
+    // Another client may have changed the znode since the import has written it.
+    let is_as_imported = if is_root {
+        (stat.version, stat.aversion) == (1, 1)
+    } else {
+        stat.mzxid == stat.czxid && stat.aversion == 0
+    };
+    if !possible.contains(&sets)
+        || !possible.contains(&lists)
+        || !(import.overwrite || is_as_imported)
+    {
         return Ok(Moved::Lost);
     }
     let path = &znode.path;
@@ -142,11 +164,16 @@ async fn age(session: &Session<'_>, znode: &Znode, stat: &Stat) -> Result<Moved,
     let (mut sets, mut lists) = (sets, lists);
     while 0 < sets || 0 < lists {
         let (of_data, of_list) = (sets.min(500), lists.min(most));
-        let mut ops = vec![znode.set_acl(); usize::try_from(of_list).unwrap_or(0)];
-        // Only the last write needs the data, because all of them are one transaction.
-        let empty = usize::try_from(of_data - 1).unwrap_or(0);
-        ops.extend((0..empty).map(|_| znode.set(None)));
-        ops.extend((0 < of_data).then(|| znode.set(znode.data())));
+        // Each write names the version before it, so that none replaces another client's.
+        let (first_list, first_set) = (acl_version - lists, version - sets);
+        let acl_versions = first_list..first_list + of_list;
+        let mut ops = Vec::from_iter(acl_versions.map(|before| znode.set_acl(before)));
+        for before in first_set..first_set + of_data {
+            // Only the last write needs the data, because all of them are one transaction.
+            let is_last = before == first_set + of_data - 1;
+            let data = is_last.then(|| znode.data()).flatten();
+            ops.push(Op::set_data(path.clone(), data, before));
+        }
         if let Moved::Lost = moved(session.multi(path, Request::Multi(ops)).await)? {
             return Ok(Moved::Lost);
         }

@@ -11,8 +11,10 @@ use otterkeeper_node::wire::json;
 use serde_json::{Value, json};
 
 use super::Session;
-use crate::cli::console::failure::{FAILED, Failure};
+use crate::cli::console::failure::{Failure, UNKNOWN, code_of};
+use crate::cli::console::print::note_output;
 use crate::cli::console::terminal::stdout;
+use crate::cli::remote::Output;
 
 impl Session<'_> {
     /// Prints a reply if the output is JSON.
@@ -25,9 +27,14 @@ impl Session<'_> {
                 }
                 _ => json::encode_reply(self.number, reply),
             };
-            match self.remote.json {
-                true => writeln!(stdout(), "{line}")?,
-                false => writeln!(stdout(), "{}", without_envelope(&line))?,
+            let printed = if self.remote.json {
+                self.print_line(line)
+            } else {
+                self.print_line(without_envelope(&line))
+            };
+            // A refusal decides the exit code, whether or not anyone reads of it.
+            if reply.result.is_ok() {
+                printed?;
             }
         }
         Ok(())
@@ -36,7 +43,7 @@ impl Session<'_> {
     /// Prints why a request was refused, in place of the general message.
     pub(crate) fn refuse(&self, error: Error, why: &str) -> Failure {
         self.remote.print_failure(error.name(), why);
-        Failure::Reported(FAILED)
+        Failure::Reported(code_of(error))
     }
 
     /// As `refuse`, with the results of the reply if the output is JSON.
@@ -50,7 +57,7 @@ impl Session<'_> {
         line["message"] = why.into();
         // If standard output is closed, the exit code still reports the error.
         let _ = writeln!(stdout(), "{line}");
-        Failure::Reported(FAILED)
+        Failure::Reported(code_of(error))
     }
 
     /// Prints a line, unless the output is JSON.
@@ -64,11 +71,20 @@ impl Session<'_> {
         line: impl core::fmt::Display,
         json: &Value,
     ) -> Result<(), Failure> {
-        match self.remote.is_json() {
-            true => writeln!(stdout(), "{json}")?,
-            false => self.print(line)?,
+        if self.remote.is_json() {
+            self.print_line(json)
+        } else {
+            self.print_line(line)
         }
-        Ok(())
+    }
+
+    /// Prints bytes without a line end or, if the output is JSON, the value.
+    pub(crate) fn print_data_or_json(&self, data: &[u8], json: &Value) -> Result<(), Failure> {
+        if self.remote.is_json() {
+            self.print_line(json)
+        } else {
+            self.print_bytes(data)
+        }
     }
 
     /// What `print_or_json` would print.
@@ -96,10 +112,22 @@ impl Session<'_> {
     }
 
     fn print_to(&self, mut out: impl Write, bytes: &[u8]) -> Result<(), Failure> {
-        if !self.remote.is_json() {
-            out.write_all(bytes)?;
-            out.flush()?;
+        if self.remote.is_json() {
+            return Ok(());
         }
+        self.written(out.write_all(bytes).and_then(|()| out.flush()))
+    }
+
+    fn print_line(&self, line: impl core::fmt::Display) -> Result<(), Failure> {
+        self.written(stdout().write_all(format!("{line}\n").as_bytes()))
+    }
+
+    /// Decides whether a failed write ends the command.
+    fn written(&self, outcome: io::Result<()>) -> Result<(), Failure> {
+        if self.remote.output != Output::Report {
+            return Ok(outcome?);
+        }
+        note_output(outcome, UNKNOWN);
         Ok(())
     }
 
@@ -110,8 +138,7 @@ impl Session<'_> {
 
     /// Prints a watch event.
     pub(crate) fn print_event(&self, event: &WatchEvent) -> Result<(), Failure> {
-        writeln!(stdout(), "{}", self.event_text(event))?;
-        Ok(())
+        self.print_line(self.event_text(event))
     }
 
     /// A watch event as one line.
@@ -129,8 +156,7 @@ impl Session<'_> {
 
     /// Prints that events of a watch were missed.
     pub(crate) fn print_missed(&self, path: &str) -> Result<(), Failure> {
-        writeln!(stdout(), "{}", self.missed_text(path))?;
-        Ok(())
+        self.print_line(self.missed_text(path))
     }
 
     /// One line that says that events of a watch were missed.

@@ -8,6 +8,7 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, ensure};
+use otterkeeper_server::os::quoting::shell_word;
 use serde_json::{Value, json};
 
 use self::patterns::Client;
@@ -69,7 +70,10 @@ pub(super) fn run(args: &Args, pattern: Pattern) -> anyhow::Result<Value> {
     }
     if floor.is_none() {
         let root = &args.root;
-        errln!("znodes remain under {root}: delete them with `otterkeeper deleteall {root}`");
+        errln!(
+            "znodes remain under {root}: delete them with `otterkeeper deleteall {}`",
+            shell_word(root)
+        );
     }
     Ok(report)
 }

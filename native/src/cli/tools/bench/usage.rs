@@ -1,37 +1,28 @@
 //! CPU time of this process, of this thread and, on Linux, of other processes.
 
 use core::time::Duration;
-use std::{fs, io};
+use std::io;
 
 use nix::time::ClockId;
 
-/// Ticks a second in `/proc/PID/stat`. Linux uses 100 on x86 and ARM.
-const TICKS: f64 = 100.0;
-
 /// CPU time of these processes so far in seconds, user and system time together.
 pub(super) fn cpu_seconds(pids: &[u32]) -> io::Result<f64> {
-    let mut ticks = 0;
-    for pid in pids {
-        let path = format!("/proc/{pid}/stat");
-        let stat = fs::read_to_string(&path)
-            .map_err(|error| io::Error::other(format!("cannot read Linux's {path}: {error}")))?;
-        ticks += cpu_ticks(&stat)?;
-    }
-    Ok(ticks as f64 / TICKS)
+    pids.iter().map(|pid| seconds_of(*pid)).sum()
 }
 
-/// Sums up user and system time. The fields are counted from the end of the command's name, because the name
-/// can contain any character.
-fn cpu_ticks(stat: &str) -> io::Result<u64> {
-    let fields = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
-    let mut times = fields
-        .split_ascii_whitespace()
-        .skip(11)
-        .map_while(|field| field.parse::<u64>().ok());
-    match (times.next(), times.next()) {
-        (Some(user), Some(system)) => Ok(user + system),
-        _ => Err(io::Error::other("/proc/PID/stat has an unexpected format")),
-    }
+#[cfg(target_os = "linux")]
+fn seconds_of(pid: u32) -> io::Result<f64> {
+    let stat = procfs::process::Process::new(pid.cast_signed()).and_then(|process| process.stat());
+    let stat =
+        stat.map_err(|error| io::Error::other(format!("cannot read /proc/{pid}: {error}")))?;
+    Ok((stat.utime + stat.stime) as f64 / procfs::ticks_per_second() as f64)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn seconds_of(_pid: u32) -> io::Result<f64> {
+    Err(io::Error::other(
+        "only Linux reports the CPU time of other processes",
+    ))
 }
 
 /// CPU time of this process so far.
@@ -48,12 +39,6 @@ pub(crate) fn of_thread() -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn odd_names_do_not_shift_the_fields() {
-        let stat = "7 (a ) b) S 1 7 7 0 -1 4194560 100 0 0 0 25 17 0 0 20 0 1 0 5 0 0";
-        assert_eq!(cpu_ticks(stat).expect("a sum"), 42);
-    }
 
     #[test]
     fn this_process_has_a_cpu_time() {

@@ -1,0 +1,67 @@
+//! What `otterkeeper` and the guardian of its job say to each other, as lines of JSON.
+
+use std::io::{self, Write};
+use std::os::unix::net::UnixStream;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncBufReadExt, BufReader, Lines};
+
+/// A time that never comes.
+pub(super) const NEVER: u64 = u64::MAX;
+
+/// When the guardian ends the job, unless it gets a new schedule first. The times are those of
+/// [`steady_time`](otterkeeper_client::steady_time), which all processes share.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Schedule {
+    pub(super) terminate_at: u64,
+    pub(super) kill_at: u64,
+    /// Microseconds from SIGTERM to SIGKILL if `otterkeeper` dies.
+    pub(super) grace: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Order {
+    Follow(Schedule),
+    /// Exit, and leave the processes that the command has left running.
+    LeaveRest,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Report {
+    /// Has the command's process ID.
+    Started(i32),
+    /// Has the system's error number.
+    NotStarted(i32),
+    /// The schedule's time has come.
+    Terminating,
+    /// The command has ended with this wait status. The job is over once nothing is left of it.
+    Ended { status: i32, is_over: bool },
+}
+
+pub(super) struct Channel {
+    reader: Lines<BufReader<tokio::net::UnixStream>>,
+    writer: UnixStream,
+}
+
+impl Channel {
+    pub(super) fn new(socket: UnixStream) -> io::Result<Self> {
+        socket.set_nonblocking(true)?;
+        Ok(Self {
+            writer: socket.try_clone()?,
+            reader: BufReader::new(tokio::net::UnixStream::from_std(socket)?).lines(),
+        })
+    }
+
+    /// Never blocks. If the other end is gone, [`Channel::receive`] reports that.
+    pub(super) fn send(&mut self, message: &impl Serialize) {
+        if let Ok(line) = serde_json::to_string(message) {
+            let _ = self.writer.write_all((line + "\n").as_bytes());
+        }
+    }
+
+    /// Returns `None` if the other end is gone. This method is cancel safe.
+    pub(super) async fn receive<T: DeserializeOwned>(&mut self) -> Option<T> {
+        serde_json::from_str(&self.reader.next_line().await.ok()??).ok()
+    }
+}
