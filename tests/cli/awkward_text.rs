@@ -160,6 +160,11 @@ fn check(line: &Line, root: &str, name: &str, value: &[u8]) {
         .args(["-c", &format!("printf %s {word}")])
         .current_dir(&folder);
     assert_eq!(shell.output().unwrap().stdout, path.as_bytes());
+    let (.., refusal) = line.feed(&["shell"], format!("delete {}\n", quoted(&path)).as_bytes());
+    assert!(
+        refusal.contains(&format!("`deleteall {}`", quoted(&path))),
+        "{refusal}"
+    );
     assert_eq!(run(&["queue", "take", &queue]), with_line_end);
 }
 

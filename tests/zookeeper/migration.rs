@@ -261,7 +261,7 @@ fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
     });
     let (is_done, output) = export(&cluster.folder().join("with-ttl"));
     assert!(
-        is_done && output.contains("extendedTypesEnabled"),
+        !is_done && output.contains("extendedTypesEnabled"),
         "{output}"
     );
 }

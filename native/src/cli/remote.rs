@@ -15,6 +15,7 @@ use std::process::ExitCode;
 use otterkeeper_client::{Acl, Client, ClientError, ConnectOptions};
 use otterkeeper_node::request::{Error, Request};
 use otterkeeper_node::service::path::MIRROR;
+use otterkeeper_server::os::quoting::shell_word;
 use serde_json::json;
 
 use self::advice::{explain, explain_connect};
@@ -214,7 +215,7 @@ impl Remote {
         match failure {
             Failure::Answered { error } => code_of(*error),
             Failure::Refused { error, path } => {
-                self.print_failure(error.name(), &explain(*error, path));
+                self.print_failure(error.name(), &explain(*error, path, &shell_word(path)));
                 code_of(*error)
             }
             Failure::Reported(code) => *code,

@@ -77,6 +77,9 @@ impl SessionCommand {
         match self {
             // Its exit code is a result too.
             Self::Diff(_) => false,
+            Self::Deleteall(delete::AllArgs { dry_run, .. })
+            | Self::Import(import::Args { dry_run, .. })
+            | Self::Multi(multi::Args { dry_run, .. }) => *dry_run,
             Self::GetAllChildrenNumber(_)
             | Self::GetEphemerals(_)
             | Self::Config(_)

@@ -114,7 +114,7 @@ simulated("a holder learns of a deletion, an expiry and its own pause", async (a
   await assert.rejects(paused, LostError);
 });
 
-simulated("recipes inherit an ACL, and refuse a masked one", async (ann, stranger, cluster) => {
+simulated("recipes inherit an ACL, even one that is masked", async (ann, stranger, cluster) => {
   const auth = { user: "ann", password: "secret" };
   await ann.authenticate(auth);
   await ann.create("/team", "", { acl: own("cdrwa") });
@@ -122,9 +122,10 @@ simulated("recipes inherit an ACL, and refuse a masked one", async (ann, strange
   await ann.setAcl("/", [{ scheme: "world", id: "anyone", permissions: "r" }]);
   await ann.updateConfig("/team/a/config", { key: "kelp" });
   await assert.rejects(stranger.get("/team/a/config/key", latest), { code: "NO_AUTH" });
-  await assert.rejects(ann.lock("/masked/a/lock", assert.fail), /ACL of \/masked.*`acl` option/);
-  await (await cluster.connect({ auth, acl: own("cdrwa") })).lock("/masked/a/lock", () => {});
-  assert.deepEqual((await ann.getAcl("/masked/a", latest)).acl, (await ann.getAcl("/team")).acl);
+  await ann.lock("/masked/a/lock", () => {});
+  await (await cluster.connect({ auth, acl: own("cdrwa") })).lock("/masked/b/lock", () => {});
+  for (const path of ["/masked/a", "/masked/b"])
+    assert.deepEqual((await ann.getAcl(path, latest)).acl, (await ann.getAcl("/team")).acl);
 });
 
 simulated(

@@ -351,7 +351,7 @@ fn the_verdict_is_whole_and_its_names_stay_text() {
     passes(check(&cfg, &[ignore, "--verbose"]), "skipACL is ignored");
 
     site.restrict_config(1, 3, "ann\x1b[2J\nid = 7:x");
-    let output = passes(check(&site.cfg(1), &[]), r"digest:ann\u{1b}[2J\nid = 7");
+    let output = passes(check(&site.cfg(1), &[]), r"digest:ann\u001b[2J\u000aid = 7");
     let settings: toml::Table = output.parse().unwrap();
     assert_eq!(settings["id"].as_integer(), Some(1));
 }

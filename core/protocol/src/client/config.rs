@@ -9,7 +9,8 @@ pub struct ClientConfig {
     /// addresses.
     pub servers: u32,
     /// Whether to try the servers in random order and move on to the next one when a connection is lost, as
-    /// ZooKeeper's clients do. Otherwise, the client always starts with server 0.
+    /// ZooKeeper's clients do. Otherwise, the client starts with server 0, unless it has left a
+    /// silent server, which it then tries last.
     pub shuffle: bool,
     /// The requested session timeout, in milliseconds. The server clamps it to its configured range.
     pub timeout_ms: u32,

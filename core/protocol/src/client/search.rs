@@ -20,7 +20,13 @@ impl Client {
         }
         match self.state {
             State::Away(at) if at <= now => self.connect(now, out),
-            State::Connecting | State::Attached if self.gives_up() <= now => self.hang_up(now, out),
+            State::Connecting | State::Attached if self.gives_up() <= now => {
+                // Waiting for the same server again would use up the lease.
+                if !self.config.shuffle {
+                    self.place = self.server as usize + 1;
+                }
+                self.hang_up(now, out);
+            }
             State::Attached if self.throttled.deadline() <= now => {
                 self.end_pause();
                 self.send_waiting(now, out);

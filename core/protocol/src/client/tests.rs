@@ -182,6 +182,19 @@ fn a_server_that_is_silent_for_half_the_timeout_is_left() {
 }
 
 #[test]
+fn a_silent_server_is_not_the_next_one_even_if_it_is_preferred() {
+    let mut bench = Bench::attached_as(ClientConfig {
+        shuffle: false,
+        ..ClientConfig::new(3)
+    });
+    while bench.client.link == 1 {
+        bench.wake();
+    }
+    assert_eq!(bench.client.server(), Some(1));
+    assert!(!bench.client.is_unsure());
+}
+
+#[test]
 fn pings_that_are_answered_keep_the_session_sure() {
     let mut bench = Bench::attached();
     for _ in 0..10 {

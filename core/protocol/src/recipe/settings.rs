@@ -9,8 +9,8 @@
 //!
 //! - *Partial updates.* Reading the znodes one by one could mix old and new values. The reader fetches all of them
 //!   in one request, which the server answers from a single state, and retries if the list of keys has changed.
-//! - *Direct edits.* Writing a key's znode leaves the root as it is. An update for a certain version
-//!   that finds a key newer than the root counts that edit as an update first, and is then outdated.
+//! - *Direct edits.* Writing a key's znode leaves the root as it is. An update for a certain
+//!   version that finds a key newer than the root counts that edit as an update, and then fails.
 //! - *Unknown outcome.* If the reply to an update is lost, the marker in the root shows whether it was applied.
 
 use alloc::collections::{BTreeMap, VecDeque};

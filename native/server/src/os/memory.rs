@@ -68,7 +68,10 @@ fn cgroup_limit(groups: &[ControlGroup], root: &Path) -> Option<Limit> {
             .flatten()
             .min_by_key(|it| it.bytes)
     };
-    groups.iter().filter_map(limit_of).min_by_key(|it| it.bytes)
+    groups
+        .iter()
+        .filter_map(limit_of)
+        .min_by_key(|limit| limit.bytes)
 }
 
 fn read_limit(file: PathBuf, key: &str) -> Option<Limit> {

@@ -6,7 +6,6 @@ use std::process::ExitCode;
 use otterkeeper_node::request::{Acl, CreateMode, Error, Op, ReadKind, Request, Response};
 use otterkeeper_node::service::path;
 use otterkeeper_node::service::quota::{Limits, Usage, limits_path, of_limits, stats_path};
-use otterkeeper_server::os::quoting::shell_word;
 
 use serde_json::json;
 
@@ -181,7 +180,7 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
         };
         return Err(Failure::Usage(format!(
             "{other} {place} {path} has a quota, and quotas cannot be nested; remove it with `delquota {}`",
-            shell_word(other)
+            session.word(other)
         )));
     }
     let (mut all, version) = old.unwrap_or((Limits::default(), -1));

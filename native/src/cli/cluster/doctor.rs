@@ -65,9 +65,10 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             Level::Warning => "warning",
             Level::Problem => "problem",
         };
-        match args.json {
-            true => outln!("{}", json!({ "level": word, "message": text })),
-            false => outln!("{word:<9}{text}"),
+        if args.json {
+            outln!("{}", json!({ "level": word, "message": text }));
+        } else {
+            outln!("{word:<9}{text}");
         }
     }
     Ok(

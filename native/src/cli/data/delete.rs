@@ -41,7 +41,7 @@ pub(crate) struct AllArgs {
     batch: u32,
     /// Print the paths that would be deleted, without deleting them.
     #[arg(long)]
-    dry_run: bool,
+    pub(crate) dry_run: bool,
     #[arg(value_parser = znode)]
     path: String,
 }

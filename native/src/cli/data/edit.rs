@@ -7,7 +7,6 @@ use std::process::ExitStatus;
 
 use otterkeeper_node::request::{Error, Op, ReadKind, Response};
 use otterkeeper_node::service::path;
-use otterkeeper_server::os::quoting::shell_word;
 use tokio::process::Command;
 
 use crate::cli::args::values::znode;
@@ -42,7 +41,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let Ok(text) = core::str::from_utf8(&data) else {
         let why = format!(
             "the data of {path} is not UTF-8 text; edit it with `get --raw {0} > FILE` and `set --file FILE {0}`",
-            shell_word(&path)
+            session.word(&path)
         );
         return Err(Failure::Usage(why));
     };

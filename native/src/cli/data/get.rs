@@ -65,7 +65,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     session.await_watch(args.watch).await
 }
 
-/// Prints data and a line end. Binary data is refused with this advice if it would reach a terminal.
+/// Prints data and a line end. A terminal gets this advice instead of binary data.
 pub(crate) fn print_data(session: &Session<'_>, data: &[u8], advice: &str) -> Result<(), Failure> {
     if session.shows_text() && !is_text(data) {
         print_error(&format!(

@@ -10,7 +10,6 @@ use serde_json::json;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
-use crate::cli::remote::advice::explain;
 use crate::cli::remote::listing::children;
 
 /// List a znode's children, one per line.
@@ -47,7 +46,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         }
         let mut outcome = Ok(());
         for path in closed {
-            let why = explain(Error::NoAuth, &path);
+            let why = session.explain(Error::NoAuth, &path);
             outcome = Err(session.refuse(Error::NoAuth, &why));
         }
         return outcome;

@@ -30,7 +30,7 @@ pub(crate) struct Args {
     file: Option<PathBuf>,
     /// Check on the servers that the changes would succeed, without applying them.
     #[arg(long)]
-    dry_run: bool,
+    pub(crate) dry_run: bool,
     /// A quoted change, such as 'create /a x', 'set -v 3 /b y', 'delete /c', 'check -v 1 /d' or 'setAcl /e
     /// auth::cdrwa'.
     #[arg(value_name = "CHANGE")]
@@ -90,7 +90,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         && let Some(line) = lines.get(at)
     {
         let number = at + 1;
-        let why = explain(error, culprit(error, &ops[at]));
+        let path = culprit(error, &ops[at]);
+        let why = explain(error, path, &session.word(path));
         let why = format!("nothing was changed, because change {number} ({line:?}) failed: {why}");
         return Err(session.refuse_with(error, &why, &reply));
     }

@@ -46,7 +46,7 @@ pub(crate) struct Args {
     allow_incomplete: bool,
     /// Check the file, and print how many znodes it would create and replace.
     #[arg(long)]
-    dry_run: bool,
+    pub(crate) dry_run: bool,
     /// File written by `export`, or `-` for standard input.
     file: PathBuf,
     #[arg(skip)]
@@ -129,8 +129,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Ok(()) if tally.counters_lost > 0 && !args.allow_incomplete => {
             report(session, &tally)?;
             let why = "the znodes were imported, but not all sequence counters, so names may repeat: \
-                       repeat this with --overwrite as a super user, or accept it with \
-                       --allow-incomplete";
+                       repeat this with --overwrite, as a super user and with room under any \
+                       quota, or accept it with --allow-incomplete";
             Err(session.refuse(Error::NoAuth, why))
         }
         Ok(()) => report(session, &tally),
@@ -237,7 +237,7 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
         ),
         (
             tally.counters_lost,
-            "sequence counters that are too far ahead, or whose znode's ACL does not allow creating children",
+            "sequence counters that are too far ahead, or whose znode's ACL or quota allows no further child",
         ),
         (tally.ttls_lost, "TTLs of znodes that existed already"),
         (

@@ -1,13 +1,12 @@
 //! The client's error texts with advice for the command line: the flags and commands that help.
 
-use otterkeeper_client::{Client, ClientError};
+use otterkeeper_client::ClientError;
 use otterkeeper_node::request::Error;
-use otterkeeper_server::os::quoting::shell_word;
 
-/// The text of a server's error about the znode at `path`, with advice.
-pub(crate) fn explain(error: Error, path: &str) -> String {
+/// The text of a server's error about the znode at `path`, with advice. Suggested commands have
+/// `word` for the path.
+pub(crate) fn explain(error: Error, path: &str, word: &str) -> String {
     let text = otterkeeper_client::explain(error, path);
-    let word = shell_word(path);
     let advice = match error {
         Error::BadVersion => "read it again, or omit -v",
         Error::NotEmpty => &format!("or use `deleteall {word}` to delete the whole subtree"),
@@ -32,14 +31,6 @@ pub(crate) fn explain(error: Error, path: &str) -> String {
         _ => return text,
     };
     format!("{text}; {advice}")
-}
-
-/// Like `explain`, but prefers the cause that the server gave this client, which includes its own advice.
-pub(crate) fn explain_for(client: &Client, error: Error, path: &str) -> String {
-    match client.cause(error) {
-        Some(cause) => format!("{path}: {cause}"),
-        None => explain(error, path),
-    }
 }
 
 /// The text of a failure to connect, with advice.

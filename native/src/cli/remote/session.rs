@@ -7,15 +7,17 @@ use core::time::Duration;
 pub(crate) use otterkeeper_client::internal::first_failure;
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
+use otterkeeper_node::base::words::quoted;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
 };
 use otterkeeper_node::service::path;
+use otterkeeper_server::os::quoting::shell_word;
 use tokio::time::sleep;
 
 pub(crate) use self::output::name;
 use super::Remote;
-use super::advice::explain_for;
+use super::advice::explain;
 use super::protection::Access;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
@@ -100,7 +102,19 @@ impl<'a> Session<'a> {
 
     /// The text of the server's error about the znode at `path`, with its cause or with advice.
     pub(crate) fn explain(&self, error: Error, path: &str) -> String {
-        explain_for(&self.client, error, path)
+        match self.client.cause(error) {
+            Some(cause) => format!("{path}: {cause}"),
+            None => explain(error, path, &self.word(path)),
+        }
+    }
+
+    /// A name as one word of a suggested command, for the shell that the user is typing in.
+    pub(crate) fn word(&self, name: &str) -> String {
+        if self.is_shell {
+            quoted(name)
+        } else {
+            shell_word(name)
+        }
     }
 
     /// Prints a refusal while the client still knows its cause. Other failures are passed on.

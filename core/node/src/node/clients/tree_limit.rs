@@ -62,6 +62,8 @@ pub(super) struct Growth {
     /// The paths that it deletes, with their bytes.
     deleted: Vec<(String, usize)>,
     parents: Paths,
+    /// The last ephemeral znode that it creates. A queue's worker also writes to its new claim.
+    new_ephemeral: String,
     has_ephemeral: bool,
     has_guard: bool,
     has_data: bool,
@@ -190,6 +192,9 @@ impl Growth {
             | Op::CreateIfNotExists {
                 path, acl, mode, ..
             } => self.create(path, op.data_len(), acl, *mode, tree),
+            Op::SetData { path, .. } if *path == self.new_ephemeral => {
+                self.grow(path, op.data_len(), Purpose::Ephemeral);
+            }
             Op::SetData { path, .. } => {
                 let old = data_len(path, tree).unwrap_or(0);
                 self.grow(path, op.data_len().saturating_sub(old), Purpose::Data);
@@ -220,6 +225,9 @@ impl Growth {
         } else {
             Purpose::Data
         };
+        if mode == CreateMode::Ephemeral {
+            self.new_ephemeral = path.into();
+        }
         let digits = if is_sequential { SEQUENCE_DIGITS } else { 0 };
         self.grow(path, path.len() + digits + len + acl_len(acl), purpose);
     }

@@ -46,8 +46,8 @@ pub(crate) fn parents(ops: &[Op], ids: &[Identity], tree: &Tree) -> Parents {
     worst
 }
 
-/// Gives each operation that inherits its ACL. Returns whether one got a list that the state machine
-/// refuses: because it would lock its creator out, or because the lists exceed `room` bytes.
+/// Gives each operation that inherits its ACL. Returns whether one got a list that the state
+/// machine refuses: it would lock its creator out, or the lists exceed `room` bytes.
 pub(crate) fn resolve(ops: &mut [Op], ids: &[Identity], tree: &Tree, mut room: usize) -> bool {
     let (mut earlier, mut is_refused) = (BTreeMap::<String, Vec<Acl>>::new(), false);
     // The earlier sequential znodes, by their paths without the numbers.

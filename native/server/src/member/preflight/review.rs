@@ -173,7 +173,7 @@ impl Review {
         let mut notes = launch.notes;
         if let Some(path) = &self.save {
             predecessor.least_zxid = predecessor.least_zxid.max(preview.zxid);
-            let evidence = Vec::from_iter(lines.iter().map(|it| inline(it)));
+            let evidence = Vec::from_iter(lines.iter().map(|line| inline(line)));
             if let Some(service) = &service {
                 let old_unit = units.to_block.as_deref();
                 lines.extend(service.save(&mut settings, &predecessor, &evidence, old_unit)?);
