@@ -366,7 +366,7 @@ mod tests {
             );
         }
         for nonsense in [
-            "&tab=&sel=&at=&client=&view=&b=%FF",
+            "&tab=&sel=&at=&client=&view=&b=%",
             "&tab=none&sel=q1&at=-1&client=99999999999&view=<b>&b=%ff",
             "&sel=n&sel=m-&b=%e",
             "&sel=n1-2-3&at=1e9&b=%+1",

@@ -62,7 +62,12 @@ pub(super) fn read<'a>(find: impl Fn(&str) -> Option<&'a str>) -> ViewState {
             _ => None,
         }),
         is_tree: find("stage") == Some("tree"),
-        branch: find("b")
-            .and_then(|name| Some(percent_decode_str(name).decode_utf8().ok()?.into())),
+        branch: find("b").and_then(unescaped),
     }
+}
+
+/// Returns `None` if an escape is broken, which the library would take literally.
+fn unescaped(text: &str) -> Option<String> {
+    let plain = percent_decode_str(text).decode_utf8().ok()?;
+    (plain.len() + 2 * text.matches('%').count() == text.len()).then(|| plain.into())
 }
