@@ -34,10 +34,14 @@ fn blocks_of(page: &str, section: &str) -> Vec<String> {
     blocks.into_iter().map(|it| it.text).collect()
 }
 
-/// The script in a shell that reaches the member.
+/// The script in a shell that reaches the member, and has its saved token.
 fn anywhere(script: &str) -> String {
     let listen = format!("grep -s '^listen' {SETTINGS} | cut -d'\"' -f2");
-    format!("export OTTERKEEPER_SERVER=$({listen})\n{script}")
+    let token = format!("{SETTINGS}.admin-token");
+    format!(
+        "export OTTERKEEPER_SERVER=$({listen})
+         if [ -e {token} ]; then export OTTERKEEPER_ADMIN_TOKEN=@{token}; fi\n{script}"
+    )
 }
 
 impl Container {
@@ -145,10 +149,10 @@ fn a_swap_survives_a_reboot_and_the_purge() {
             .lines()
             .count()
     };
-    // The settings, the key store, its password and the data.
+    // The settings, the key store, its password, the token, the cluster's memory and the data.
     assert_eq!(
         ["otterkeeper", "zookeeper", "nobody"].map(readable),
-        [4, 0, 0]
+        [6, 0, 0]
     );
 
     machine.reboot();

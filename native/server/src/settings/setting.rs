@@ -60,11 +60,18 @@ pub(super) enum Value {
 }
 
 impl Setting {
-    /// Whether two sources give the same value, even if they write a size in different units.
+    /// Whether two sources give the same value, even if they write a size in different units, or
+    /// only one of them has a secret in a file.
     pub(super) fn is_same(&self, a: &[String], b: &[String]) -> bool {
         let bytes = |values: &[String]| parse_size::parse_size(values.concat()).ok();
-        let is_size = matches!(self.value, Value::Size(..));
-        a == b || (is_size && bytes(a).is_some() && bytes(a) == bytes(b))
+        let secret =
+            |values: &[String]| Some(Secret::read(&values.concat()).ok()?.text().to_owned());
+        a == b
+            || match self.value {
+                Value::Size(..) => bytes(a).is_some() && bytes(a) == bytes(b),
+                Value::Secret(_) => secret(a).is_some_and(|first| Some(first) == secret(b)),
+                _ => false,
+            }
     }
 
     /// Name of the environment variable: `OTTERKEEPER_HEARTBEAT_MS` for `heartbeat-ms`.

@@ -77,6 +77,9 @@ impl Machines {
         ];
         let mut operator = Operator::new(addresses.map(|(from, to)| (from.into(), to)).into());
         operator.access.extend(site.operator.clone());
+        operator
+            .variables
+            .push(("OTTERKEEPER_ADMIN_TOKEN", "the-operators-secret".into()));
         fs::write(operator.home().join("hosts"), "127.0.0.1 localhost\n").expect("there is room");
         let mut machines = Self {
             zookeepers: BTreeMap::new(),

@@ -10,7 +10,6 @@ use otterkeeper_tests::process::temp_folder;
 
 use super::machines::{Machines, Site};
 use super::{MIRROR, SWAP, go_back, move_over};
-use crate::repo::documentation::operator::{NEW, OLD, SETTINGS};
 
 const PASSWORD: &str = "changeit";
 const SERVICE: &str = "zookeeper/localhost";
@@ -110,17 +109,6 @@ fn move_securely(section: &str, site: Site, credentials: &Credentials) {
     if section == MIRROR {
         machines.hand_over_to_the_service();
     }
-    // Clients must log in, so the manual asks for an administrator.
-    let first = if section == MIRROR { NEW[0] } else { OLD[0] };
-    let token = format!("@{}", credentials.path("token"));
-    let serve = format!("otterkeeper serve --config {SETTINGS} --admin-token {token}");
-    machines.operator.stop(first);
-    machines.operator.type_line(first, &serve);
-    machines
-        .operator
-        .access
-        .insert("OTTERKEEPER_ADMIN_TOKEN", token);
-    machines.wait_for_voters();
     go_back(&mut machines, &outcome, &java);
     outcome.assert_sessions_survived();
 }
