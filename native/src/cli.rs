@@ -85,7 +85,8 @@ enum Command {
     Version,
 }
 
-/// Runs the command of this process. `docs/cli.md` lists the exit codes.
+/// Runs the command of this process, and returns its exit code.
+// See docs/cli.md#exit-codes.
 pub fn main() -> ExitCode {
     if let Some(code) = coordination::job::guardian::run_if_chosen() {
         return code;

@@ -54,7 +54,7 @@ fn the_busiest_sessions_and_paths_of_all_members_are_shown_to_administrators() {
     };
     let culprit = "% of the bytes at member 3 come from session";
     let report = wait_until("doctor names it", flood, |report| report.contains(culprit));
-    assert!(report.contains("(digest:ann\u{FFFD}[2J)"), "{report}");
+    assert!(report.contains(r"(digest:ann\u001b[2J)"), "{report}");
     for (order, member, path) in [("requests", 2, "/"), ("bytes", 3, "/large")] {
         let top = top(server, &format!("--by {order} {TOKEN}"));
         assert!(
