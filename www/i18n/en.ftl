@@ -45,7 +45,11 @@ news-ignored = Node { $node } campaigns in vain: nodes that still hear a leader 
 news-log-behind = Node { $node } campaigns in vain: its log is behind, so it is refused.
 news-too-few-votes = Node { $node } campaigns in vain: it needs { $need } votes, but reaches only { $up } of { $all } nodes.
 news-rivals = Another ring ran out too, so several candidates compete for term { $term }.
-news-won = { $need } votes of { $all } are a majority, so it leads term { $term }.
+news-won =
+    { $n ->
+        [one] { $need } vote of { $all } is a majority, and node { $nodes } voted for itself.
+       *[other] { $need } votes of { $all } are a majority, and nodes { $nodes } voted for it.
+    }
 news-elected = Node { $node } won the election.
 news-hint = You can also click an otter, or drag to cut links.
 news-tie = The vote is split, so nobody wins this term.
@@ -77,6 +81,9 @@ news-higher-term = Node { $node } is in term { $term }, but the leader is only i
 news-lost-majority = Node { $node } heard from no majority and stepped down.
 news-disk-stalled = Node { $node } stepped down because its disk stalled.
 news-handed-over = Node { $node } stepped down for its successor.
+news-stepped-down = Node { $node } stepped down.
+news-went-down = Node { $node } went down while it wore a crown.
+news-crown-lost = That ended its leadership of term { $term }.
 news-enough = Node { $node } leads, and reaches { $up } of { $all } nodes. That is a majority.
 news-leads-already = Node { $node } already leads, so it starts no election.
 news-snapshot = A snapshot saves a node’s state, so that it can trim its log.
@@ -106,6 +113,7 @@ news-back =
         [one] Node { $nodes } is back.
        *[other] Nodes { $nodes } are back.
     }
+news-revived = Nodes { $nodes } are running again.
 news-back-with-term = Node { $node } is back, with a higher term.
 news-old-back = Node { $node } is back, and still thinks it leads.
 news-old-back-what = Every message carries its sender’s term, so it is about to find out.
@@ -142,8 +150,12 @@ news-stored-on =
         [one] Stored on node { $nodes }.
        *[other] Stored on nodes { $nodes }.
     }
-news-write-stuck = “{ $value }” is stuck: its node can’t reach the leader.
-news-write-no-majority = No majority, so “{ $value }” can’t be committed.
+news-write-stuck =
+    { $n ->
+        [one] { $values } is stuck: its node can’t reach the leader.
+       *[other] { $values } are stuck: their nodes can’t reach the leader.
+    }
+news-write-no-majority = No majority, so { $values } can’t be committed.
 news-write-refused = The write “{ $value }” was rejected.
 news-unchanged = The otters keep the value that they had.
 news-write-unknown = The write “{ $value }” got no reply.
@@ -163,9 +175,10 @@ news-try-heal = Heal the cluster to bring the missing nodes back.
 news-try-links = Some links are cut. Heal restores them.
 news-discarded = The stuck write “{ $value }” was discarded.
 news-never-confirmed = That breaks no promise: it was never committed, and its client was never told OK.
-news-retried = “{ $value }” was still waiting, and now goes through as a new write.
-news-retry-why = The minority did not win. The request has only now reached the current leader.
-news-delay-why = Its request has only now reached a leader that can commit it.
+news-still-holds = The value is “{ $value }”.
+news-late = “{ $value }” was still waiting, and is committed now.
+news-replaces = It replaces “{ $value }”, because the leader got it later. Writes count in the order of the log.
+news-survived = Its client got no reply, but its entry survived.
 news-cheats = Node { $node } has no majority, but commits anyway.
 news-cheats-why = That is the planted bug. A correct leader would step down.
 news-broken = A guarantee is broken: { $name }.
@@ -213,7 +226,7 @@ card-unknown = No answer
 card-stored = stored on { $n } of { $all }
 card-stuck = only on { $n } of { $all }
 card-so-far = on { $n } of { $all } so far
-card-discarded = entry discarded
+card-discarded = discarded
 card-committed = committed anyway
 card-will-write = frozen mid-write
 card-refused = Refused
@@ -347,7 +360,7 @@ tool-snapshot = Take a snapshot
 tool-snapshot-what = Saves its state and trims its log
 tool-scissors = Scissors
 tool-scissors-hint = Drag across links to cut them. Hold Alt to cut one direction only
-tool-write-what = Writes /otter through the leader, or on both sides of a split
+tool-write-what = Writes /otter through the leader, or on every side of a split
 tool-write = Write
 tool-undo = Undo
 
@@ -468,6 +481,8 @@ mistake-bad-path = "{ $what }" is not a valid path: it must start with / and mus
 mistake-data = This command needs a value: set path data.
 mistake-flag = This command has no flag { $what }.
 mistake-version = "{ $what }" is not a version number.
+mistake-usage = Usage: { $what }
+mistake-range = This cluster has no such node, or a number is too large.
 error-on = { $error } on { $path }
 error-no-node = there is no such znode
 error-node-exists = the znode already exists
@@ -647,10 +662,20 @@ quorum-lost = no majority: { $up } of { $all }, { $need } needed
 notice-differs = The run was replayed, but its state hash differs: the link says { $theirs }, and this page got { $ours }.
 notice-differs-core = This link was made with a different version of Otterkeeper: it says { $theirs }, and this page got { $ours }.
 notice-replaying = Replaying the shared run: { $percent }%
-notice-copied = Link copied. It opens the run at this exact moment.
+notice-copied = Link copied. It opens the run as it was when you copied it.
 notice-copied-screen = Link copied. It opens this screen, without any changes that you made by hand.
 notice-copied-moves = Link copied. It opens this challenge with these moves.
+notice-copied-code = Embedding code copied. Paste it into your page.
 notice-not-reached = That did not happen within two simulated minutes.
+no-effect-written = The lesson has made this write for you.
+no-effect-move = That is not a possible move in this challenge.
+no-effect-now = That is not possible at this moment.
+no-effect-cut = There was no working link to cut.
+no-effect-whole = Nothing is broken.
+no-effect-message = Select a message in flight first.
+no-effect-leader = There is no leader now.
+no-effect-node = Select an otter first.
+no-effect-leads = This node already leads.
 link-damaged = This link is damaged, so nothing was replayed.
 link-version = This link has a format version that this page does not support.
 link-nodes = This link needs a cluster size that the page does not support. It runs 3 to 9 nodes.
@@ -938,8 +963,8 @@ lock-lost = Client { $client } has lost the lock { $path } with its session.
 lock-released = Client { $client } no longer holds the lock { $path }.
 election-won = Client { $client } is elected master at { $path }, with fencing token { $token }.
 lesson-again = Replay
-lesson-lost = This run has taken a different turn, and the task can no longer succeed.
-lesson-retry = Try again
+lesson-lost = You have left the lesson’s path. Explore as you like: the lesson waits where you left it.
+lesson-retry = Back to the lesson
 lesson-guess-right = You guessed right!
 lesson-guess-wrong = You guessed node { $guess }.
 election-paused = Client { $client } stops acting as master at { $path }: its session may have expired.
@@ -1011,10 +1036,10 @@ lesson-problem-dies = But machines fail, and now every program depends on this o
 lesson-problem-dies-task = Kill the server
 lesson-problem-dies-done = [A] gets no answer. One dead server has stopped everything.
 lesson-problem-copies = So keep copies on three servers. If one fails, the other two can carry on.
-lesson-problem-copies-task = Freeze one, and write
+lesson-problem-copies-task = Freeze 2 or 3, and write
 lesson-problem-copies-done = The write went through. But now two copies say `crab`, and one still says `kelp`. Which is right?
 lesson-problem-agree = The copies must agree on every change and its order, whichever server fails. That problem is called *consensus*.
-lesson-problem-agree-task = Wake the third server
+lesson-problem-agree-task = Wake the frozen server
 lesson-problem-agree-done = All three agree again. They use *Raft*, a consensus algorithm, and the next lessons show how it works.
 lesson-problem-question = Why not let each server accept writes on its own?
 lesson-problem-answer = Two servers that cannot reach each other could then give the same lock to two clients.
@@ -1027,6 +1052,7 @@ lesson-next = Next
 lesson-back = Back
 lesson-list = All lessons
 lesson-leave = Try it in the sandbox
+lesson-more-tools = All panels has a console and more faults.
 lesson-question = Question
 lesson-answer = Show the answer
 lesson-break = Going further
@@ -1268,7 +1294,7 @@ lesson-configuration-twice-done = Just one. The first write used up the watch, s
 lesson-configuration-fast = [B] reacts to the notification by reading `/config` again. Which value will it find?
 lesson-configuration-fast-task = Read again
 lesson-configuration-fast-done = [B] gets `v5` and never sees `v4`. For settings, only the latest value matters. If you need every change, use a queue.
-lesson-configuration-version = [A] and [D] edit the settings at the same time. Each write says: apply this only if the znode is still at *version* 4.
+lesson-configuration-version = [A] and [D] both edit `v5` at the same time. Each write says: apply this only if the znode’s *version* has not changed since.
 lesson-configuration-version-task = Send both writes
 lesson-configuration-version-done = One write won. The other was rejected, and its author has to read again. Nobody overwrites a change they have not seen.
 lesson-configuration-question = A server has been notified and is about to read. What if the settings change again just before it does?
@@ -1575,6 +1601,7 @@ znodes-delete-count =
     }
 znodes-delete-yes = Delete
 znodes-delete-no = Cancel
+znodes-refused = Nothing has changed: “{ $call }” was refused with { $error }.
 diagram-without =
     { $n ->
         [one] 1 more client: enlarge the diagram or hide some lanes
@@ -1596,14 +1623,17 @@ speed-faster = Faster
 notice-new-run = Started a new run.
 notice-last-run = Back to the previous run
 note-field = Add a note or a question, and press Enter
+note-embed = Copy embedding code
 earlier-runs = Earlier runs
 earlier-run = { $n } nodes, seed { $seed }, actions: { $did }
 lesson-print = Print a summary
 lesson-recipes = ZooKeeper's recipes
 sheet-back = Back to the lessons
+sheet-print = Print
 teach = For teachers
-teach-intro = The lessons take a few minutes each. They run in the browser and need no account. Every step has its own link: open the step, press Copy link, and add a question for your class. To embed a step with its text in a page of your own, replace learn with embed in its address and add /text at the end.
+teach-intro = The lessons take a few minutes each. They run in the browser and need no account. Every screen has its own link: open it, press Copy link, and add a question for your class. Copy embedding code, which appears beside the question, gives you the same screen for a page of your own. Each lesson has a summary to print.
 teach-about = About { $minutes } minutes. Reading: { $paper }.
+teach-solution = Solution
 teach-differences = Where this cluster differs from the papers
 teach-differences-text = Nodes ask whether they could win before they raise their term (PreVote, which is off in lesson 1). A leader steps down when it stops hearing from a majority. Followers do not wait out their whole timeout when the connection to the leader breaks. Followers answer local reads, which may be stale. ZooKeeper itself replicates with Zab, not Raft.
 teach-glossary = Terms in English and Korean

@@ -95,6 +95,29 @@ export function first({ open, home, browser }) {
     await page.context().close();
   });
 
+  test("a refused delete shows, and the run survives a visit to the scenes", async () => {
+    const page = await visit(home(), { panels: "all" });
+    await leader(page);
+    await page.getByTestId("tab-znodes").click();
+    await page.getByTestId("znode:/zookeeper").click();
+    await page.getByTestId("znodes-delete").click();
+    await page.getByTestId("znodes-delete-yes").click();
+    await ahead(page, 500_000);
+    await page.getByTestId("znodes-refused").getByText("BADARGUMENTS").waitFor();
+    await command(page, 1, "kill 2");
+    assert.ok(await page.getByTestId("at-2").isVisible(), "a dead node stays in the chooser");
+    await page.getByTestId("command").press("ArrowUp");
+    assert.equal(await page.getByTestId("command").inputValue(), "kill 2");
+    await page.locator("#matrix").press("ArrowDown");
+    assert.equal(await page.evaluate(() => document.activeElement.id), "matrix-3-2");
+    const { digest } = await moment(page);
+    await page.getByTestId("nav-znodes").click();
+    await page.getByTestId("move-put").waitFor();
+    await page.getByTestId("sandbox").click();
+    await page.waitForFunction((digest) => window.otterkeeper.digest() === digest, digest);
+    await page.context().close();
+  });
+
   test("Back after a reload returns to the run that the address names", async () => {
     const page = await visit();
     await leader(page);

@@ -29,7 +29,7 @@ export async function advance(page, { byKey = false } = {}) {
   const before = await place(page);
   await (byKey ? page.keyboard.press("PageDown") : page.locator(".cta").click());
   const after = await (await page.waitForFunction(placeUnless, before)).jsonValue();
-  assert.ok(!after.endsWith("lost"), after);
+  assert.ok(!after.endsWith("left"), after);
 }
 
 /** Presses the lesson's button until the step is done. */

@@ -103,14 +103,16 @@ const LONGEST: Span = Span::from_ms(600_000);
 pub(crate) fn name_of(config: &SimSettings, seed: u64) -> String {
     let of_lesson = lessons().into_iter().find_map(|lesson| {
         let mut scenes = (0..lesson.scenes.len()).map(|scene| scene_name(&lesson, scene));
-        scenes.find(|name| {
-            named(name).is_some_and(|(mut other, of)| {
-                other.workload = other.workload.or(config.workload);
-                (&other, of) == (config, seed)
-            })
-        })
+        scenes.find(|name| is_named(name, config, seed))
     });
     of_lesson.unwrap_or_else(|| spelled_out(config, seed))
+}
+
+pub(crate) fn is_named(name: &str, config: &SimSettings, seed: u64) -> bool {
+    named(name).is_some_and(|(mut other, own_seed)| {
+        other.workload = other.workload.or(config.workload);
+        (&other, own_seed) == (config, seed)
+    })
 }
 
 /// A name that consists of a cluster's settings.

@@ -14,6 +14,8 @@ use otterkeeper_sim::wire;
 
 pub enum Parsed {
     Request(Request),
+    /// A read whose reply is printed with its Stat.
+    WithStat(Request),
     /// Deletes a znode with its children, in as many requests as necessary.
     DeleteAll(String),
     Help,
@@ -29,6 +31,10 @@ pub enum Mistake {
     NoData,
     BadFlag(String),
     BadVersion(String),
+    /// A known command with other arguments: its line of `help`.
+    Usage(&'static str),
+    /// A node that the cluster lacks, or a number beyond the page's limits.
+    OutOfRange,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -89,6 +95,15 @@ pub const USAGE: &[&str] = &[
     "put path value",
     "kill 1, isolate leader, delay 1->2 50ms..90ms, clock-rate 3 1040, and all else that scenarios say",
 ];
+
+/// The part of `help` that is about a command.
+pub(crate) fn usage_of(command: &str) -> Option<&'static str> {
+    let mut usages = USAGE.iter().flat_map(|line| line.split(", "));
+    usages.find(|usage| {
+        let names = usage.split(' ').next().unwrap_or_default();
+        names != "and" && names.split('|').any(|name| name == command)
+    })
+}
 
 pub fn parse(text: &str) -> Result<Parsed, Mistake> {
     let words = split(text).map_err(|_| Mistake::OpenQuote)?;
@@ -161,7 +176,12 @@ pub fn parse(text: &str) -> Result<Parsed, Mistake> {
                 "ls" => ReadKind::Children,
                 _ => ReadKind::Exists,
             };
-            Request::Read(Read { kind, path, watch })
+            let read = Request::Read(Read { kind, path, watch });
+            // After a read, `-s` asks for the Stat.
+            if sequential {
+                return Ok(Parsed::WithStat(read));
+            }
+            read
         }
     }))
 }
@@ -354,11 +374,49 @@ pub fn show(data: Option<&[u8]>) -> String {
     }
 }
 
+/// The response, or why the request has failed. A failed multi has its error among its results.
+///
+/// # Errors
+/// That of the request, or of the operation that made it fail.
+pub fn result_of(reply: &Reply) -> Result<&Response, Error> {
+    match failed_op(reply) {
+        Some((_, error)) => Err(error),
+        None => reply.result.as_ref().map_err(|error| *error),
+    }
+}
+
+/// The position and the error of the operation that made a multi fail.
+fn failed_op(reply: &Reply) -> Option<(usize, Error)> {
+    let Ok(Response::Multi(results)) = &reply.result else {
+        return None;
+    };
+    let errors = results
+        .iter()
+        .map_while(|result| result.as_ref().err().copied());
+    errors.enumerate().find(|(_, error)| *error != Error::Ok)
+}
+
+/// What `-s` adds to the reply to a read.
+pub(crate) fn stat_of(reply: &Reply) -> Option<String> {
+    match &reply.result {
+        Ok(Response::Data { stat, .. } | Response::Children { stat, .. }) => Some(stat_text(stat)),
+        _ => None,
+    }
+}
+
+fn stat_text(stat: &Stat) -> String {
+    let lines = stat_lines(stat).into_iter();
+    Vec::from_iter(lines.map(|(name, value)| format!("{name} = {value}"))).join("\n")
+}
+
 fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
     let path = request.and_then(path_of);
     let reply_line = |text: String| vec![Body::Text(text)];
-    match &reply.result {
-        Err(error) => vec![Body::Failed(*error, path)],
+    match result_of(reply) {
+        Err(error) => {
+            let failed = || Some(request?.ops()?.get(failed_op(reply)?.0)?.path().to_owned());
+            vec![Body::Failed(error, path.or_else(failed))]
+        }
         Ok(response) => match response {
             Response::Created { path, .. } => reply_line(format!("Created {path}")),
             Response::Deleted => reply_line(format!("Deleted {}", path.unwrap_or_default())),
@@ -367,14 +425,7 @@ fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
                 reply_line(format!("[{}]", names.join(", ")))
             }
             Response::Stat(stat) => match request {
-                Some(Request::Read(_) | Request::Latest(_)) => reply_line(
-                    stat_lines(stat)
-                        .into_iter()
-                        .map(|(name, value)| format!("{name} = {value}\n"))
-                        .collect::<String>()
-                        .trim_end()
-                        .to_owned(),
-                ),
+                Some(Request::Read(_) | Request::Latest(_)) => reply_line(stat_text(stat)),
                 _ => reply_line(format!("dataVersion = {}", stat.version)),
             },
             Response::Acl { acl, .. } => reply_line(acl::text(acl)),

@@ -44,6 +44,11 @@ impl Screen {
         }
     }
 
+    /// Whether it follows the last step, and says nothing about the run.
+    pub(crate) fn is_closing(&self) -> bool {
+        [QUESTION, ANSWER, BREAK].contains(&self.name)
+    }
+
     pub fn has_task(&self) -> bool {
         !self.actions.is_empty()
     }

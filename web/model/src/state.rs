@@ -65,6 +65,7 @@ use self::playback::Playback;
 pub use self::playback::bookmark::Bookmark;
 use self::playback::travel::UndoHistory;
 pub use self::playback::until::Until;
+use self::sandbox::KeptRun;
 use self::timeline::branches::Comparison;
 pub use self::timeline::message_trace::{MessageTrace, ended};
 use self::timeline::recorded;
@@ -115,6 +116,7 @@ pub enum Notice {
     /// A shared run is being executed: thousandths done.
     Replaying(u32),
     Copied,
+    CodeCopied,
     /// Another run has begun, and the one before is a step back in the browser's history.
     NewRun,
     /// The run is too long for a link and was saved as a file.
@@ -123,6 +125,8 @@ pub enum Notice {
     Link(String),
     /// `RunUntil` reached its limit.
     NotReached,
+    /// An action has changed nothing: the key of the reason.
+    NoEffect(&'static str),
     Promise(Property),
     /// An export is being written: hundredths done.
     Working(u32),
@@ -139,6 +143,8 @@ pub struct Model {
     pub course: Course,
     pub console: Console,
     pub origin: Origin,
+    /// The runs that the visitor has left on the raft and in a scene.
+    kept: [Option<KeptRun>; 2],
     logs: LogFacts,
     pub undo: UndoHistory,
     chronicled: RefCell<Chronicled>,
@@ -179,6 +185,7 @@ impl Model {
             course: Course::default(),
             console: Console::default(),
             origin: Origin::first(nodes, seed),
+            kept: [None, None],
             logs: LogFacts::default(),
             undo: UndoHistory::default(),
             chronicled: RefCell::default(),
@@ -261,8 +268,11 @@ impl Model {
         self.work(ms);
         if self.playback.playing && !self.course.shows_list() && self.ui.sheet.is_none() {
             let us = ms.clamp(0.0, 100.0) * 1_000.0;
-            self.playback.wait(us);
-            self.leave_time_to_read(0.0);
+            if !self.is_announcing() {
+                self.playback.wait(us);
+            }
+            self.read_news(us);
+            self.play_figure(us / 1_000.0);
             self.play(us);
             self.after_change();
         }
@@ -272,17 +282,15 @@ impl Model {
     /// Plays event by event, because each can change the speed, and a lesson acts and stops at the very moment for which it
     /// waits. `left` is the wall time in microseconds.
     fn play(&mut self, mut left: f64) {
+        self.direct();
+        self.update_pace(0.0);
         for _ in 0..FRAME_EVENTS {
-            let done = self.run.interventions().len();
-            let is_directed = self.direct();
-            if !self.playback.playing || left <= 0.0 {
+            if !self.playback.playing
+                || left <= 0.0
+                || self.is_announcing()
+                || self.is_between_tasks()
+            {
                 break;
-            }
-            if is_directed && self.is_reached(&[]) {
-                continue;
-            }
-            if self.run.interventions().len() > done {
-                self.update_pace(0.0);
             }
             let from = self.run.now();
             // A wait ends at its very time, so that the run does not depend on the frame rate.
@@ -290,20 +298,18 @@ impl Model {
             let target = self.course.deadline().map_or(target, |end| end.min(target));
             if !self.run.has_event_by(target) {
                 self.run.advance(target, 1);
+                self.direct();
                 self.judge_attempt();
                 self.update_pace(left);
                 break;
             }
-            let (known, before) = (self.run.journal().len(), self.events());
+            let before = self.events();
             self.run.step();
             let took = (self.run.now().0 - from.0) as f64 / self.playback.rate();
             left -= took;
             self.judge_attempt();
+            self.direct();
             self.update_pace(took);
-            let new = self.run.journal_from(known).to_vec();
-            if is_directed {
-                self.is_reached(&new);
-            }
             self.check_lesson();
             // The point of a scene is an event of the journal.
             if self.scene().is_none() || !self.run.journal_after(before).is_empty() {
@@ -320,14 +326,20 @@ impl Model {
         {
             return;
         }
-        let is_action = matches!(
-            action,
-            Action::Intervene(_)
-                | Action::Client(Client::Write(_) | Client::Command(_))
-                | Action::Game(Game::Press(_))
-        );
-        let done = self.run.interventions().len();
-        let may_resume = is_action || matches!(action, Action::Client(_));
+        match &action {
+            Action::Travel(travel) if self.is_task_of(travel) => self.update_lesson(Learn::Show),
+            Action::Client(Client::Write(None)) if self.take_spare_write() => {
+                self.ui.notice = Some(Notice::NoEffect("no-effect-written"));
+            }
+            Action::Intervene(_) | Action::Client(_) | Action::Game(Game::Press(_)) => {
+                self.make_a_move(action);
+            }
+            _ => self.dispatch(action),
+        }
+        self.after_change();
+    }
+
+    fn dispatch(&mut self, action: Action) {
         match action {
             Action::Ui(action) => self.update_ui(action),
             action if self.shown_dev().is_some() => self.order(action),
@@ -342,23 +354,35 @@ impl Model {
             Action::Client(action) => self.update_client(action),
             Action::Export(format) => self.export(format),
         }
-        if may_resume && self.run.interventions().len() > done {
-            self.playback.resume_after_move();
-            if self.scene().is_some() && !self.has_added_job() {
-                // The move itself can make the point, as a late write does.
-                self.playback.stops_at_point = true;
-                self.stop_at_point();
-            }
+    }
+
+    /// Carries out an action that may intervene, and lets the page react to what it has done.
+    fn make_a_move(&mut self, action: Action) {
+        let (done, ways) = (self.run.interventions().len(), self.ways_by_hand());
+        self.dispatch(action.clone());
+        let press = self
+            .run
+            .interventions()
+            .get(done..)
+            .unwrap_or_default()
+            .to_vec();
+        if press.is_empty() {
+            return self.explain_no_effect(&action);
         }
-        if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_action)
-        {
-            self.undo.presses.push(press.to_vec());
+        self.ui.close_passing_notice();
+        self.playback.resume_after_move();
+        if self.scene().is_some() && !self.has_added_job() {
+            // The move itself can make the point, as a late write does.
+            self.playback.stops_at_point = true;
+            self.stop_at_point();
         }
-        if is_action && self.is_simulated() {
-            // Otherwise the first message would fly at the speed of an idle cluster.
-            self.follow_events(0.0);
+        let made = Vec::from_iter(press.iter().map(|one| one.intervention.clone()));
+        if press.len() > 1 {
+            self.undo.presses.push(press);
         }
-        self.after_change();
+        self.follow_hand(&ways, &action, &made);
+        // Otherwise the first message would fly at the speed of an idle cluster.
+        self.follow_events(0.0);
     }
 
     fn update_ui(&mut self, action: Ui) {
@@ -423,6 +447,7 @@ impl Model {
         self.update_ghost();
         self.recall_message();
         self.check_lesson();
+        self.collect_news();
         self.changed();
     }
 

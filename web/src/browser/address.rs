@@ -6,8 +6,8 @@ use otterkeeper_web_model::state::{Model, SOLUTION};
 
 /// The limit of characters in a link that is handed out. Many places cut longer links off.
 pub(crate) const LINK: usize = 6_000;
-/// How many characters of a note are shown.
-const NOTE: usize = 400;
+/// Asks for the text of an embedded lesson.
+pub(crate) const TEXT: &str = "/text";
 
 /// The address of the real cluster, and that of the playground beside it.
 pub(crate) const CLUSTER: &str = "#/cluster";
@@ -118,19 +118,35 @@ pub(crate) fn unembedded(place: &str) -> String {
     }
 }
 
+/// The HTML that embeds a place of the page at this URL. A lesson comes with its text.
+pub(crate) fn iframe(page: &str, place: &str) -> String {
+    let rest = match place.strip_prefix("#/learn/") {
+        Some(lesson) => {
+            let (step, query) = lesson.split_at(lesson.find('?').unwrap_or(lesson.len()));
+            format!("{step}{TEXT}{query}")
+        }
+        None => place.trim_start_matches("#/").to_owned(),
+    };
+    // A URL has no quotes, but an `&` could start an entity.
+    let src = format!("{page}#/embed/{rest}").replace('&', "&amp;");
+    format!(
+        r#"<iframe src="{src}" title="Otterkeeper" width="100%" height="640" style="border:0"></iframe>"#
+    )
+}
+
 /// Whether the address of an embedded lesson asks for its text, before or after the query.
 pub(crate) fn wants_text(place: &str) -> bool {
-    place.split('?').any(|part| part.ends_with("/text"))
+    place.split('?').any(|part| part.ends_with(TEXT))
 }
 
 /// The note of an address, and the address with a note.
 pub(crate) fn note_of(place: &str) -> Option<String> {
-    let (_, query) = place.split_once('?')?;
+    // A note's own slashes are escaped.
+    let (_, query) = place.trim_end_matches(TEXT).split_once('?')?;
     let note = query
         .split('&')
         .find_map(|pair| pair.strip_prefix("note="))?;
-    let note = decode_uri_component(note).ok()?.as_string()?;
-    Some(note.chars().take(NOTE).collect())
+    decode_uri_component(note).ok()?.as_string()
 }
 
 pub(crate) fn with_note(place: &str, note: &str) -> String {

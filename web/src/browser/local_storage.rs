@@ -1,5 +1,8 @@
 //! What the page keeps in the browser: the address of what is shown, the last runs, the steps that are done, the language.
 
+use core::cell::RefCell;
+use std::collections::BTreeMap;
+
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::live::Live;
 use otterkeeper_web_model::state::Model;
@@ -15,6 +18,11 @@ const LANGUAGE: &str = "otterkeeper.language";
 const DONE: &str = "otterkeeper.done";
 const EARLIER: &str = "otterkeeper.runs";
 const PANELS: &str = "otterkeeper.panels";
+
+thread_local! {
+    /// The entry that each run of this visit has in the list of earlier runs.
+    static LISTED: RefCell<BTreeMap<u64, String>> = const { RefCell::new(BTreeMap::new()) };
+}
 
 /// A run that was left.
 pub(crate) struct Earlier {
@@ -51,11 +59,16 @@ pub(crate) fn restore(model: &mut Model) {
         model.words = Words::new(lang);
     }
     model.ui.more = read(PANELS) == "all";
-    let done = read(DONE);
-    let lessons = done.split(',').filter_map(|one| one.split_once(':'));
-    model.course.finished = lessons
-        .filter_map(|(name, steps)| Some((name.to_owned(), steps.parse().ok()?)))
-        .collect();
+    merge_progress(model);
+}
+
+/// Adds the stored progress, which another tab may have written since the last time.
+fn merge_progress(model: &mut Model) {
+    for (key, value) in read(DONE).split(',').filter_map(|one| one.split_once(':')) {
+        if let Ok(value) = value.parse() {
+            model.course.record(key.to_owned(), value);
+        }
+    }
 }
 
 /// The runs that were left, the last one first.
@@ -76,6 +89,7 @@ pub(crate) fn earlier() -> Vec<Earlier> {
 /// Writes the address of what is shown into the address bar, and all else into the browser's storage. Another lesson, step
 /// or run is a new entry of the browser's history, so that its Back button leads to the one before.
 pub(crate) fn keep(handle: &ModelHandle) {
+    merge_progress(&mut handle.write());
     let model = handle.read();
     if model.ui.embedded || model.is_at_work() || model.ui.sheet.is_some() {
         return;
@@ -123,10 +137,11 @@ fn remember(model: &Model, place: &str) {
     let (run, lines) = (&model.run, read(EARLIER));
     let count = run.interventions().len();
     let line = format!("{}|{}|{count}|{place}", run.nodes, run.seed);
-    let others = lines.lines().filter(|line| {
-        let address = line.splitn(4, '|').nth(3).unwrap_or_default();
-        head(address) != head(place)
-    });
+    // Two runs can have the same seed, so only this run's own entry is replaced.
+    let own = LISTED.with_borrow_mut(|listed| listed.insert(model.origin.id, line.clone()));
+    let others = lines
+        .lines()
+        .filter(|other| *other != line && Some(*other) != own.as_deref());
     let all: Vec<&str> = core::iter::once(&*line).chain(others).take(RUNS).collect();
     write(EARLIER, &all.join("\n"));
 }

@@ -4,9 +4,10 @@ mod pack;
 #[cfg(test)]
 mod released;
 
+use otterkeeper_web_model::boards;
 use otterkeeper_web_model::export_format::Format;
 use otterkeeper_web_model::shared_run::{CORE, OpenError, SharedRun};
-use otterkeeper_web_model::state::{Learn, Model, Notice, Sheet, Ui};
+use otterkeeper_web_model::state::{Game, Learn, Model, Notice, Sheet, Ui};
 use otterkeeper_web_model::view_state::Tab;
 use wasm_bindgen::JsValue;
 
@@ -19,6 +20,15 @@ use crate::model_handle::ModelHandle;
 /// Copies a link to the present moment, and puts it into the address bar. A run that is too long for a link
 /// is saved as a file.
 pub(crate) fn share(handle: &ModelHandle) {
+    copy_moment(handle, false);
+}
+
+/// The same with the HTML of a frame that shows this moment.
+pub(crate) fn share_embedded(handle: &ModelHandle) {
+    copy_moment(handle, true);
+}
+
+fn copy_moment(handle: &ModelHandle, is_embedded: bool) {
     let model = handle.read();
     // In a lesson the reader is to see the lesson's texts too.
     let fragment = if model.course.learning {
@@ -31,11 +41,11 @@ pub(crate) fn share(handle: &ModelHandle) {
     // Safari allows writing to the clipboard only during the click, and packing takes longer.
     let (handle, copy) = (handle.clone(), js::reserve_clipboard());
     pack(fragment, move |fragment| {
-        hand_out(&handle, &fragment, &copy)
+        hand_out(&handle, &fragment, is_embedded, &copy)
     });
 }
 
-fn hand_out(handle: &ModelHandle, fragment: &str, copy: &js_sys::Function) {
+fn hand_out(handle: &ModelHandle, fragment: &str, is_embedded: bool, copy: &js_sys::Function) {
     let Some(window) = web_sys::window() else {
         return;
     };
@@ -50,12 +60,18 @@ fn hand_out(handle: &ModelHandle, fragment: &str, copy: &js_sys::Function) {
     }
     // Replacing the address does not fire `hashchange`, so the run goes on.
     let _ = history::write_now(fragment, false);
-    let (handle, shown) = (handle.clone(), link.clone());
-    let done = move |copied: JsValue| match copied.is_truthy() {
-        true => show(&handle, Notice::Copied),
-        false => show(&handle, Notice::Link(shown)),
+    let (text, copied) = if is_embedded {
+        (
+            address::iframe(&format!("{origin}{path}"), fragment),
+            Notice::CodeCopied,
+        )
+    } else {
+        (link, Notice::Copied)
     };
-    let _ = copy.call2(&JsValue::NULL, &link.into(), &js::once(done));
+    let (handle, refused) = (handle.clone(), Notice::Link(text.clone()));
+    let done =
+        move |result: JsValue| show(&handle, if result.is_truthy() { copied } else { refused });
+    let _ = copy.call2(&JsValue::NULL, &text.into(), &js::once(done));
 }
 
 fn show(handle: &ModelHandle, notice: Notice) {
@@ -103,7 +119,10 @@ pub(crate) fn open_address(handle: &ModelHandle) {
 /// Opens the place that a fragment names: a run, a lesson, a scene, a challenge or the sandbox.
 fn open(model: &mut Model, fragment: &str) {
     model.course.plays_on = fragment.starts_with("#/embed/") && !address::wants_text(fragment);
-    open_place(model, &address::unembedded(fragment));
+    open_place(
+        model,
+        address::unembedded(fragment).trim_end_matches(address::TEXT),
+    );
     model.origin.note = address::note_of(fragment);
 }
 
@@ -120,10 +139,14 @@ fn open_place(model: &mut Model, place: &str) {
         dev.shown = place == address::REAL;
     }
     if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) && !model.shows_live() {
-        model.return_to_first_run();
-        return model.update(Learn::Sandbox {
-            tree: place == address::TREE,
-        });
+        match boards::scenes().next().filter(|_| place == address::TREE) {
+            Some(first) => model.update(Game::Scene(first.name().into())),
+            None => {
+                model.return_to_first_run();
+                model.update(Learn::Sandbox { tree: false });
+            }
+        }
+        return;
     }
     match open_board(model, place) {
         Some(true) => return,
@@ -170,7 +193,6 @@ fn open_board(model: &mut Model, place: &str) -> Option<bool> {
 
 /// Starts the lesson of a place like `roles`, `roles/2` or `cap/3?after=split`. Steps count from 1.
 fn learn(model: &mut Model, place: &str) {
-    let place = place.trim_end_matches("/text");
     let mut parts = place.split(['/', '?']);
     let name = parts.next().unwrap_or_default();
     let step = parts.next().and_then(|it| it.parse::<usize>().ok());

@@ -30,7 +30,7 @@ use crate::view::panels::runs::compare::ghosts;
 #[component]
 pub(crate) fn Stage(props: &PanelProps) -> Html {
     let (handle, model) = (&props.handle, props.handle.read());
-    let notice = notices::above(handle, &model);
+    let notice = notices::above(&model);
     let has_scenes = model.shows_tree() && !model.course.learning && !model.ui.embedded;
     let scenes = has_scenes.then(|| scenes::chooser(handle, &model));
     let picture = match model.shows_tree() {
@@ -39,7 +39,7 @@ pub(crate) fn Stage(props: &PanelProps) -> Html {
     };
     html! {
         <div id="stage-frame" class={classes!("stage-frame", model.stage.scissors.then_some("scissors"))}>
-            <div class="over">{ for notices::planted(handle, &model) }{ for scenes }{ notice.unwrap_or_else(|| headline(handle, &model)) }</div>
+            <div class="over">{ for notices::planted(handle, &model) }{ for scenes }{ for notices::note(handle, &model) }{ notice.unwrap_or_else(|| headline(handle, &model)) }{ for notices::setback(&model) }</div>
             { picture }
             <div class="notices" role="status">{ notices::notice(handle, &model) }</div>
         </div>

@@ -37,6 +37,55 @@ export function sharing({ open, home, browser }) {
     await page.context().close();
   });
 
+  test("a teacher's question survives Replay and comes along in the embedding code", async () => {
+    const page = await visit("#/learn/majority/4");
+    const question = "Does a/b & <c> commit?";
+    await page.getByTestId("share").click();
+    await page.getByTestId("note-field").fill(question);
+    await page.getByTestId("copy-embed").click();
+    await page.getByTestId("notice").getByText("Embedding code copied").waitFor();
+    const code = await page.evaluate(() => navigator.clipboard.readText());
+    await page.getByTestId("lesson-again").click();
+    await page.getByTestId("lesson-back").click();
+    await page.waitForSelector('[data-screen="answered"]');
+    await page.reload();
+    assert.equal(await page.getByTestId("note").innerText(), question);
+    const course = await browser().newPage();
+    await course.setContent(code);
+    const frame = course.frameLocator("iframe");
+    await frame.locator('[data-screen="two"]').waitFor();
+    assert.equal(await frame.getByTestId("note").innerText(), question);
+    await course.close();
+    await page.goto(`${home()}#/embed/majority/4?note=Why/text`);
+    await page.getByTestId("note").getByText("Why", { exact: true }).waitFor();
+    await page.getByTestId("lesson-text").waitFor();
+    await page.context().close();
+  });
+
+  test("two tabs add up their progress, and a double click turns one page", async () => {
+    const first = await visit("#/learn");
+    const second = await open(`${home()}#/learn/roles/2`, first.context());
+    await second.getByTestId("lesson-next").dblclick();
+    await drawn(second);
+    assert.equal(await second.getByTestId("lesson-step").getAttribute("data-state"), "ready");
+    await first.getByTestId("lesson-cap").click();
+    await first.getByTestId("learn").click();
+    await first.reload();
+    await first.getByTestId("lesson-roles").getByText("1/9").waitFor();
+    await first.getByTestId("lesson-cap").getByText("1/9").waitFor();
+    await first.context().close();
+  });
+
+  test("teachers find each summary, and a button prints it", async () => {
+    const page = await visit("#/teach");
+    await page.getByTestId("print-lock").click();
+    await page.getByRole("heading", { name: "The global lock", level: 1 }).waitFor();
+    await page.evaluate(() => { window.print = () => { document.title = "printed"; }; });
+    await page.getByTestId("print-now").click();
+    assert.equal(await page.title(), "printed");
+    await page.context().close();
+  });
+
   test("a long link is copied under Safari's rule, and opens the ZooKeeper stage", async () => {
     const page = await visit("#/tree/configuration");
     // Safari writes to the clipboard only while the click is being handled.

@@ -7,6 +7,7 @@ use otterkeeper_sim::service::tree::{Tree, Znode};
 
 /// The number of znodes on a page.
 pub const SHOWN: usize = 100;
+const SEQUENCE_DIGITS: usize = 10;
 
 /// The rows of a page, the place of the first one, and how many rows there are. The tree is listed depth
 /// first. With a search, only paths that fit it are listed; a star stands for any text.
@@ -21,28 +22,26 @@ pub fn page<'a>(tree: &'a Tree, sought: &str, from: usize) -> (Vec<Znode<'a>>, u
     }
     let all = tree.count() as usize;
     let from = from.min(all.saturating_sub(1) / SHOWN * SHOWN);
-    let mut next = tree.get("/");
-    let mut open = Vec::new();
-    let mut row = 0;
-    while let Some(znode) = next {
-        if from <= row {
-            rows.push(znode);
-        }
-        row += 1;
-        if rows.len() == SHOWN {
-            break;
-        }
-        open.push(tree.children(znode.path()));
-        next = None;
-        while let Some(children) = open.last_mut() {
-            next = children.next();
-            if next.is_some() {
-                break;
-            }
-            open.pop();
-        }
-    }
+    rows.extend(depth_first(tree).skip(from).take(SHOWN));
     (rows, from, all)
+}
+
+/// Sequential children are in the order of their numbers, as in the line for a lock.
+fn depth_first(tree: &Tree) -> impl Iterator<Item = Znode<'_>> {
+    let mut ahead = Vec::from_iter(tree.get("/"));
+    core::iter::from_fn(move || {
+        let znode = ahead.pop()?;
+        let mut children = Vec::from_iter(tree.children(znode.path()));
+        children.sort_by_key(|child| sequence(child.name()));
+        ahead.extend(children.into_iter().rev());
+        Some(znode)
+    })
+}
+
+fn sequence(name: &str) -> Option<u32> {
+    name.get(name.len().checked_sub(SEQUENCE_DIGITS)?..)?
+        .parse()
+        .ok()
 }
 
 /// Whether a path contains the texts between the stars, in their order.
@@ -57,8 +56,9 @@ fn fits(path: &str, sought: &str) -> bool {
 
 /// The place of a path in a depth-first list of the tree.
 pub fn place(tree: &Tree, path: &str) -> usize {
-    let before = |znode: &Znode<'_>| znode.path().split('/').lt(path.split('/'));
-    tree.iter().filter(before).count()
+    depth_first(tree)
+        .take_while(|znode| znode.path() != path)
+        .count()
 }
 
 /// The paths that differ between two states of a tree, with a plus for new znodes and a minus for deleted

@@ -33,7 +33,7 @@ pub fn of(body: &PacketBody) -> Shape {
         },
         PacketBody::PeerLost | PacketBody::End { .. } => shape("broken", BROKEN),
         PacketBody::Open { .. } | PacketBody::Request { .. } => shape("client", DIAMOND),
-        PacketBody::Reply { reply, .. } => match reply.result {
+        PacketBody::Reply { reply, .. } => match crate::command::result_of(reply) {
             Ok(_) => shape("client reply", DIAMOND),
             Err(_) => shape("client reply no", DIAMOND),
         },
@@ -72,7 +72,7 @@ pub fn term_class(term: u64) -> String {
 /// The outline of a label of this size around the origin.
 pub(crate) fn rounded(size: Point) -> String {
     let radius = size.y / 2.0;
-    let half = size.x / 2.0 - radius;
+    let half = (size.x / 2.0 - radius).max(0.0);
     let arc = format!("a{radius:.1} {radius:.1} 0 0 1 0");
     format!(
         "M{}H{half:.1}{arc} {height:.1}H-{half:.1}{arc} -{height:.1}Z",
@@ -84,11 +84,21 @@ pub(crate) fn rounded(size: Point) -> String {
 /// The same with a tail towards its speaker.
 pub(crate) fn spoken(size: Point, speaker: Point) -> String {
     let radius = size.y / 2.0;
-    let half = size.x / 2.0 - radius;
+    let half = (size.x / 2.0 - radius).max(0.0);
     let root = at(speaker.x.clamp(-half, half), 0.0);
     let step = root.towards(speaker, 6.0);
     let (x, y) = (root.y - step.y, step.x - root.x);
     let tip = root.towards(speaker, radius + 11.0);
     let corners = [root.plus(-x, -y), tip, root.plus(x, y)].map(Point::pair);
     format!("{}M{}Z", rounded(size), corners.join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_label_that_is_higher_than_wide_has_a_valid_outline() {
+        assert!(!spoken(at(20.0, 20.4), at(30.0, 30.0)).contains("--"));
+    }
 }

@@ -3,8 +3,10 @@
 use std::borrow::Cow;
 
 use otterkeeper_sim::scenario::RunRecord;
+use otterkeeper_sim::sim::SimAction;
 
 use super::{OpenError, SharedRun};
+use crate::boards::{self, Board};
 use crate::clusters;
 use crate::view_state::ViewState;
 
@@ -38,7 +40,13 @@ impl SharedRun {
     pub(crate) fn of_record(record: &RunRecord) -> Self {
         let (config, seed) = (&record.config, record.seed);
         let plain = clusters::plain(config.nodes) == *config;
-        let lesson = (!plain).then(|| clusters::name_of(config, seed));
+        // A scene can have the cluster of a lesson, but only its clients run in loops.
+        let mut actions = record.interventions.iter().map(|one| &one.intervention);
+        let has_loops = actions.any(|action| matches!(action, SimAction::Loop { .. }));
+        let mut scenes = boards::scenes().map(Board::key).filter(|_| has_loops);
+        let scene = scenes.find(|key| clusters::is_named(key, config, seed));
+        let other = || (!plain).then(|| clusters::name_of(config, seed));
+        let lesson = scene.map(str::to_owned).or_else(other);
         Self::new(
             (config.nodes, seed, lesson),
             (config.start, &record.interventions),

@@ -259,13 +259,15 @@ pub enum Learn {
     Back,
     /// Starts the latest task again.
     Again,
+    /// Returns to the screen at which the visitor left the lesson's path.
+    Return,
     /// Notes which node the visitor expects to lead.
     Guess(NodeId),
     /// Carries out the present task for the visitor.
     Show,
-    /// Ends the lesson and keeps its run.
+    /// Ends the lesson, and goes to where its exercise can be done.
     Leave,
-    /// Goes to one of the sandbox's two stages. The run of a lesson does not come along.
+    /// Goes to one of the sandbox's two stages, and to the run that the visitor has left there.
     Sandbox {
         tree: bool,
     },

@@ -78,11 +78,16 @@ impl Model {
         let Some(board) = boards::scenes().find(|board| board.name() == name) else {
             return false;
         };
+        self.set_run_aside();
+        self.start_scene(board);
+        self.after_change();
+        true
+    }
+
+    pub(super) fn start_scene(&mut self, board: &Board) {
         self.set_up(board);
         self.stage.is_tree = true;
         self.playback.start();
-        self.after_change();
-        true
     }
 
     fn set_up(&mut self, board: &Board) {
@@ -92,7 +97,7 @@ impl Model {
     }
 
     /// How many interventions set up the scene or the first screen.
-    fn setup_len(&self) -> usize {
+    pub(super) fn setup_len(&self) -> usize {
         let opening = if self.run.is_classic { OPENING } else { 0 };
         self.scene().map_or(opening, Board::setup_len)
     }

@@ -9,7 +9,7 @@ use otterkeeper_sim::scenario;
 use otterkeeper_sim::sim::{FlightId, SimAction};
 
 use self::rehearsal::rehearse;
-use super::{Intervene, Model, votes};
+use super::{Action, Game, Intervene, Model, Notice, votes};
 use crate::layout::Moved;
 use crate::view_state::Selection;
 
@@ -48,6 +48,33 @@ impl Model {
         {
             self.focus.selection = None;
         }
+    }
+
+    /// Says why an action has made no intervention.
+    pub(super) fn explain_no_effect(&mut self, action: &Action) {
+        let key = match action {
+            _ if !self.is_simulated() => return,
+            Action::Game(Game::Press(_)) if self.course.attempt.is_some() => return,
+            Action::Intervene(_) if self.course.attempt.is_some() => "no-effect-move",
+            Action::Game(_) | Action::Intervene(Intervene::Script(_)) => "no-effect-now",
+            Action::Intervene(action) => match action {
+                Intervene::Cut(_) | Intervene::Split | Intervene::SplitNetwork => "no-effect-cut",
+                Intervene::Recover => "no-effect-whole",
+                Intervene::DropMessage
+                | Intervene::DelayMessage
+                | Intervene::DuplicateMessage
+                | Intervene::DeliverMessage => "no-effect-message",
+                Intervene::KillLeader | Intervene::IsolateLeader | Intervene::AddAgain => {
+                    "no-effect-leader"
+                }
+                _ if self.focus.target().is_none() => "no-effect-node",
+                Intervene::TransferLeadership if self.leader().is_none() => "no-effect-leader",
+                Intervene::TransferLeadership => "no-effect-leads",
+                _ => "no-effect-now",
+            },
+            _ => return,
+        };
+        self.ui.notice = Some(Notice::NoEffect(key));
     }
 
     /// Carries out interventions at this moment. What was undone before cannot be redone after that.

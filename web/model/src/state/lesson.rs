@@ -1,24 +1,27 @@
-//! Lessons in the page: the lesson, step and screen under way, and what of them is done. The core parses lessons and
-//! evaluates their checks, which look at the cluster alone.
+//! Lessons in the page. A lesson has one path, which is its script: every screen is a moment of the
+//! run that the script makes. If the student's run is elsewhere, that moment is executed again.
 
-#[cfg(test)]
 mod by_hand;
+mod course;
+mod figure;
 mod names;
+mod path;
 mod task;
 #[cfg(test)]
 mod tests;
 mod transcript;
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::scenario::{Lesson, Progress, Step};
+use otterkeeper_sim::scenario::{Lesson, Order, Progress, Step};
 
-use self::task::Actions;
+use self::by_hand::{Choice, FOLLOWER};
+pub(super) use self::course::Course;
+use self::path::Mark;
+use self::task::Script;
 pub use self::transcript::transcript;
-use super::{Attempt, Learn, Model, Run};
+use super::{Learn, Model, Run};
 use crate::clusters::{key_of, lessons, scene_name, screens_of};
 use crate::i18n::{Word, Words};
 use crate::screens::Screen;
@@ -33,25 +36,18 @@ pub struct LessonProgress {
     /// The step that is shown, and which of its screens.
     pub step: usize,
     screen: usize,
-    /// Which steps the visitor has done.
-    pub done: Vec<bool>,
-    /// The event with which the step began: the one that completed the step before, even if the visitor went
-    /// on later.
-    since: u64,
-    /// The last event that changed a check of the step.
-    counted: u64,
-    /// The event with which the step was done in this run.
-    done_with: Option<u64>,
-    /// The branch and the last event that the checks have observed.
-    branch: usize,
-    observed: u64,
-    checks: Progress,
-    actions: Actions,
+    script: Script,
+    choices: Vec<Choice>,
+    mark: Mark,
+    has_left: bool,
+    /// How many writes of a task that was started by hand the student may still mean to make.
+    spare_writes: usize,
+    /// For how long a figure has shown this screen.
+    shown_ms: f64,
     /// The first node that the screen names. The stage highlights it.
     pub moment: Option<NodeId>,
-    /// The arguments of the screen's texts, and the key of the text that they were found for.
+    /// The arguments of the screen's texts, as they were when time stopped for it.
     pub(super) names: Vec<(&'static str, String)>,
-    named_for: String,
     /// The node that the visitor expects to lead.
     pub guess: Option<NodeId>,
 }
@@ -63,21 +59,11 @@ pub enum Phase {
     Running,
     /// Done, or the screen has no task.
     Done,
-    /// The task cannot be done in this run any more.
-    Lost,
+    /// The student has taken the run elsewhere, and the text may no longer hold.
+    Left,
 }
 
 impl LessonProgress {
-    /// Whether a task is being carried out.
-    fn is_showing(&self) -> bool {
-        self.actions.are_under_way()
-    }
-
-    /// Whether all deeds are done and the step is not. That happens after a visitor has let time pass between steps.
-    fn awaits_checks(&self) -> bool {
-        !self.is_step_done() && self.actions.done.len() == self.current().actions.len()
-    }
-
     /// The prefix of the keys of the lesson's texts.
     pub fn key(&self) -> String {
         key_of(&self.lesson)
@@ -130,314 +116,260 @@ impl LessonProgress {
 
     /// Whether the step is done in this run.
     pub fn is_step_done(&self) -> bool {
-        self.done_with.is_some() || self.current().is_reading()
+        self.script.done == self.current().actions.len()
     }
 
     pub fn phase(&self) -> Phase {
-        let is_over = self.screen().actions.end <= self.actions.done.len();
-        let has_failed = self.checks.is_lost() || self.actions.gave_up;
-        if !self.screen().has_task() {
-            Phase::Done
-        } else if !self.is_step_done() && has_failed {
-            Phase::Lost
-        } else if self.is_showing() || self.awaits_checks() {
+        if self.has_left {
+            Phase::Left
+        } else if self.script.is_running {
             Phase::Running
-        } else if self.is_step_done() || is_over {
+        } else if self.is_task_done() {
             Phase::Done
         } else {
             Phase::Ready
         }
     }
 
-    /// Turns to the screen whose task has this deed.
-    fn turn_to_action(&mut self, action: usize) {
-        let mut screens = self.screens[self.step].iter();
-        let found = screens.position(|screen| screen.actions.contains(&action));
-        self.screen = found.unwrap_or(self.screen);
+    fn is_task_done(&self) -> bool {
+        self.script.done >= self.screen().actions.end
     }
 
-    /// Judges the step from its beginning again.
-    fn restart_checks(&mut self, branch: usize) {
-        self.checks = conditions(self.current().checks.iter().map(String::as_str));
-        (self.observed, self.branch) = (self.since, branch);
-    }
-
-    /// Shows the checks the events that they have not observed yet.
-    fn observe(&mut self, run: &Run) {
-        for event in run.journal_after(self.observed) {
-            let before = self.checks.clone();
-            self.checks.count(event);
-            if self.checks != before {
-                self.counted = event.number;
+    /// A line of the script, with the node that the student has chosen for it.
+    fn order(&self, step: usize, position: usize) -> Order {
+        let choice = self
+            .choices
+            .iter()
+            .find(|choice| choice.line == (step, position));
+        match (&self.lesson.steps[step].actions[position], choice) {
+            (Order::Do(line), Some(choice)) => {
+                Order::Do(line.replace(FOLLOWER, &choice.node.to_string()))
             }
+            (order, _) => order.clone(),
         }
-    }
-}
-
-#[derive(Default)]
-pub struct Course {
-    pub learning: bool,
-    /// Whether the challenges with planted bugs come first in the list.
-    pub rules_first: bool,
-    pub lesson: Option<LessonProgress>,
-    pub attempt: Option<Attempt>,
-    /// What was done in this visit or an earlier one: the steps of each lesson as bits, and the
-    /// fewest moves for each challenge.
-    pub finished: BTreeMap<String, u64>,
-    /// Whether lessons let time run on, because no text waits for a reader.
-    pub plays_on: bool,
-}
-
-impl Course {
-    fn show_list(&mut self, rules_first: bool) {
-        (self.lesson, self.attempt) = (None, None);
-        (self.learning, self.rules_first) = (true, rules_first);
-    }
-
-    /// Whether the page lists the lessons instead of showing a cluster.
-    pub const fn shows_list(&self) -> bool {
-        self.learning && self.lesson.is_none() && self.attempt.is_none()
-    }
-
-    /// The time that the task or the move under way waits for.
-    pub(super) fn deadline(&self) -> Option<Span> {
-        let of_task = self
-            .lesson
-            .as_ref()
-            .and_then(|progress| progress.actions.awaited_time());
-        of_task.or_else(|| self.attempt.as_ref()?.deadline())
     }
 }
 
 impl Model {
     pub(super) fn update_lesson(&mut self, action: Learn) {
-        match action {
-            Learn::List { rules } => {
+        match (action, &mut self.course.lesson) {
+            (Learn::List { rules }, _) => {
                 self.course.show_list(rules);
                 self.ui.tab = Tab::Lesson;
             }
-            Learn::Begin(name) => {
+            (Learn::Begin(name), _) => {
                 self.teach(&name, 0);
                 self.ui.tab = Tab::Lesson;
             }
-            Learn::Step(step) => self.go_to_step(step),
-            Learn::Next => self.next_screen(),
-            Learn::Back => self.previous_screen(),
-            Learn::Again => self.replay_task(),
-            Learn::Guess(node) => {
-                if let Some(progress) = &mut self.course.lesson {
-                    progress.guess = Some(node);
-                }
-            }
-            Learn::Show => self.start_task(),
-            Learn::Leave => self.take_to_sandbox(),
-            Learn::Sandbox { tree } => self.enter_sandbox(tree),
-            Learn::StartOver => {
+            (Learn::Leave, _) => self.take_to_sandbox(),
+            (Learn::Sandbox { tree }, _) => self.enter_sandbox(tree),
+            (Learn::StartOver, _) => {
                 self.stage.is_tree = false;
                 self.return_to_first_run();
+            }
+            (_, None) => {}
+            (Learn::Guess(node), Some(progress)) => progress.guess = Some(node),
+            (Learn::Show, Some(progress)) if progress.phase() == Phase::Ready => {
+                self.press_button(None);
+            }
+            (Learn::Show, Some(_)) => self.start_task(),
+            (Learn::Step(step), Some(_)) => self.open_screen(step, 0, false),
+            (
+                Learn::Next,
+                Some(LessonProgress {
+                    step,
+                    screen,
+                    screens,
+                    ..
+                }),
+            ) => {
+                let is_last = *screen + 1 == screens[*step].len();
+                let (step, screen) = if is_last {
+                    (*step + 1, 0)
+                } else {
+                    (*step, *screen + 1)
+                };
+                self.open_screen(step, screen, false);
+            }
+            (
+                Learn::Back,
+                Some(LessonProgress {
+                    step,
+                    screen,
+                    screens,
+                    ..
+                }),
+            ) => {
+                let (step, screen) = match (*step, *screen) {
+                    (0, 0) => (0, 0),
+                    (step, 0) => (step - 1, screens[step - 1].len() - 1),
+                    (step, screen) => (step, screen - 1),
+                };
+                self.open_screen(step, screen, false);
+            }
+            (
+                Learn::Again,
+                Some(LessonProgress {
+                    step,
+                    screen,
+                    screens,
+                    ..
+                }),
+            ) => {
+                let task = screens[*step][..=*screen]
+                    .iter()
+                    .rposition(Screen::has_task);
+                let step = *step;
+                self.open_screen(step, task.unwrap_or(0), false);
+            }
+            (Learn::Return, Some(progress)) => {
+                let (step, screen, is_done) =
+                    (progress.step, progress.screen, progress.is_task_done());
+                self.open_screen(step, screen, is_done);
             }
         }
     }
 
-    /// Starts a lesson at one of its steps, and carries out the steps before it at once. False if there is no
-    /// such lesson.
+    /// Starts a lesson at one of its steps, and carries out the steps before it at once. False if
+    /// there is no such lesson.
     pub fn teach(&mut self, name: &str, step: usize) -> bool {
-        let lessons = lessons();
-        let Some(number) = lessons.iter().position(|lesson| lesson.name == name) else {
+        let mut lessons = lessons().into_iter().enumerate();
+        let Some((number, lesson)) = lessons.find(|(_, lesson)| lesson.name == name) else {
             return false;
         };
-        let lesson = lessons[number].clone();
-        let step = step.min(lesson.steps.len() - 1);
-        let scene = lesson.steps[step].scene;
-        let tab = self.ui.tab;
-        self.reset(Run::of_lesson(&scene_name(&lesson, scene)));
-        self.ui.tab = tab;
-        self.do_at_once(&lesson.scenes[scene].begin, 0);
-        let before = lesson.steps[..step].iter();
-        let before = before.filter(|step| step.scene == scene);
-        before.for_each(|step| self.do_at_once(&step.actions, self.events()));
-        self.run.take_lost();
-        let mut done = vec![false; lesson.steps.len()];
-        done[..step].fill(true);
-        (self.course.learning, self.course.rules_first) = (true, false);
-        self.course.lesson = Some(LessonProgress {
+        self.set_run_aside();
+        self.origin.note = None;
+        let mut progress = LessonProgress {
             number,
             screens: screens_of(&lesson),
-            step,
+            step: 0,
             screen: 0,
-            done,
-            since: 0,
-            counted: 0,
-            done_with: None,
-            branch: 0,
-            observed: 0,
-            checks: Progress::default(),
-            actions: Actions::default(),
+            script: Script::default(),
+            choices: Vec::new(),
+            mark: Mark::of(&self.run),
+            has_left: false,
+            spare_writes: 0,
+            shown_ms: 0.0,
             moment: None,
             names: Vec::new(),
-            named_for: String::new(),
             guess: None,
             lesson,
-        });
-        self.enter_step(self.sim().events());
+        };
+        let step = step.min(progress.screens.len() - 1);
+        self.begin_scene(&mut progress, step);
+        self.skip_ahead(progress, step, 0, false);
+        if self.course.plays_on {
+            self.playback.start();
+        }
         self.after_change();
         true
     }
 
-    /// Goes to a screen of the step that has just begun, and past its task if that `is_done`.
+    /// Goes to a screen of the present step, and past its task if that `is_done`.
     pub fn skip_to_screen(&mut self, name: &str, is_done: bool) {
-        let Some(progress) = &mut self.course.lesson else {
+        let Some(progress) = &self.course.lesson else {
             return;
         };
-        let found = progress.screens[progress.step]
-            .iter()
-            .position(|it| it.name == name);
-        progress.screen = found.unwrap_or(progress.screen);
-        let actions = progress.screen().actions.clone();
-        self.skip_actions(if is_done { actions.end } else { actions.start });
+        let mut screens = progress.screens[progress.step].iter();
+        let screen = screens.position(|screen| screen.name == name);
+        self.open_screen(progress.step, screen.unwrap_or(progress.screen), is_done);
         self.after_change();
     }
 
-    fn next_screen(&mut self) {
+    /// Runs the screen's task from its very beginning.
+    fn press_button(&mut self, choice: Option<Choice>) {
         let Some(progress) = &mut self.course.lesson else {
             return;
         };
-        let step = progress.step;
-        if progress.screen + 1 < progress.screens[step].len() {
-            progress.screen += 1;
-        } else if step + 1 < progress.screens.len() {
-            self.go_to_step(step + 1);
-        }
-    }
-
-    fn previous_screen(&mut self) {
-        let Some(progress) = &self.course.lesson else {
-            return;
-        };
-        match (progress.step, progress.screen) {
-            (0, 0) => {}
-            (step, 0) => self.begin_screen(step - 1, progress.screens[step - 1].len() - 1),
-            (step, screen) => self.begin_screen(step, screen - 1),
-        }
-    }
-
-    /// Goes back to the beginning of the step's latest task.
-    fn replay_task(&mut self) {
-        let Some(progress) = &self.course.lesson else {
-            return;
-        };
-        let seen = &progress.screens[progress.step][..=progress.screen];
-        let task = seen.iter().rposition(Screen::has_task);
-        self.begin_screen(progress.step, task.unwrap_or(0));
-    }
-
-    /// Goes to a step. The step after one that is done goes on in this run, any other begins in a new run.
-    fn go_to_step(&mut self, step: usize) {
-        let Some(progress) = &mut self.course.lesson else {
-            return;
-        };
-        let next = step == progress.step + 1 && step < progress.done.len();
-        if next && progress.is_step_done() && !progress.lesson.opens_scene(step) {
-            progress.step = step;
-            // What happened while a step was read counts for the next one.
-            let is_reading = progress.lesson.steps[step - 1].is_reading();
-            let now = match is_reading {
-                true => progress.since,
-                false => self.run.sim.events(),
-            };
-            let since = progress.done_with.unwrap_or(now);
-            self.enter_step(since);
-        } else {
-            self.begin_screen(step, 0);
-        }
-    }
-
-    /// Begins a screen in a new run, in which the tasks before it are done.
-    fn begin_screen(&mut self, step: usize, screen: usize) {
-        let Some(progress) = &self.course.lesson else {
-            return;
-        };
-        let (lesson, done) = (progress.lesson.clone(), progress.done.clone());
-        self.teach(&lesson.name, step);
+        let first = (progress.step, progress.screen().actions.start);
+        progress.choices.retain(|earlier| earlier.line < first);
+        progress.choices.extend(choice);
+        let (screen, guess) = (progress.screen, progress.guess);
+        self.open_screen(first.0, screen, false);
         if let Some(progress) = &mut self.course.lesson {
-            (progress.done, progress.screen) = (done, screen);
-            let before = progress.screen().actions.start;
-            self.skip_actions(before);
+            progress.guess = guess;
         }
+        self.start_task();
     }
 
-    /// Begins the present step with an event. Time stands still until the visitor lets it run.
-    fn enter_step(&mut self, since: u64) {
-        self.playback.playing = self.course.plays_on;
-        if let Some(progress) = &mut self.course.lesson {
-            (progress.screen, progress.guess) = (0, None);
-            (progress.since, progress.counted) = (since, since);
-            progress.restart_checks(self.run.branch);
-            (progress.done_with, progress.actions) = (None, Actions::after(&self.run));
-        }
-        self.check_lesson();
-    }
-
-    /// Brings the lesson up to the present moment.
-    pub(super) fn check_lesson(&mut self) {
-        self.check_step();
-        self.follow_visitor();
-        self.await_checks();
-        self.find_names();
-    }
-
-    fn check_step(&mut self) {
-        let Some(progress) = &mut self.course.lesson else {
+    /// Shows a screen before its task or after it. The present run continues if it leads there.
+    fn open_screen(&mut self, step: usize, screen: usize, is_done: bool) {
+        let exists = |progress: &mut LessonProgress| step < progress.screens.len();
+        let Some(mut progress) = self.course.lesson.take_if(exists) else {
             return;
         };
-        let events = self.run.sim.events();
-        if events < progress.observed || progress.branch != self.run.branch {
-            // Time was turned back, or the branch is another one.
-            progress.restart_checks(self.run.branch);
-            progress.actions.rewind(events);
-            let next = progress.actions.done.len();
-            if next < progress.screen().actions.start && !progress.is_step_done() {
-                progress.turn_to_action(next);
+        let lines = &progress.screens[step][screen].actions;
+        let target = (step, if is_done { lines.end } else { lines.start });
+        let leads_there = progress.mark.is_at(&self.run)
+            && !progress.script.is_running
+            && progress.lesson.steps[step].scene == progress.current().scene
+            && (progress.step, progress.script.done) <= target;
+        if !leads_there {
+            self.begin_scene(&mut progress, step);
+        }
+        self.skip_ahead(progress, step, screen, is_done);
+    }
+
+    /// Starts the run that a step belongs to. The teacher's question stays.
+    fn begin_scene(&mut self, progress: &mut LessonProgress, step: usize) {
+        let (lesson, tab, note) = (&progress.lesson, self.ui.tab, self.origin.note.take());
+        let scene = lesson.steps[step].scene;
+        self.reset(Run::of_lesson(&scene_name(lesson, scene)));
+        (self.ui.tab, self.origin.note, self.origin.is_borrowed) = (tab, note, true);
+        (self.course.learning, self.course.rules_first) = (true, false);
+        self.do_at_once(&lesson.scenes[scene].begin, 0);
+        progress.step = lesson.steps.partition_point(|step| step.scene < scene);
+        progress.script = Script::after(self.events());
+    }
+
+    /// Carries out the script at once, up to a screen.
+    fn skip_ahead(
+        &mut self,
+        mut progress: LessonProgress,
+        step: usize,
+        screen: usize,
+        is_done: bool,
+    ) {
+        let lines = progress.screens[step][screen].actions.clone();
+        let target = (step, if is_done { lines.end } else { lines.start });
+        while (progress.step, progress.script.done) < target {
+            if progress.is_step_done() {
+                progress.step += 1;
+                progress.script = Script::after(self.events());
+            } else {
+                let order = progress.order(progress.step, progress.script.done);
+                self.do_at_once(&[order], progress.script.since);
+                progress.script.done += 1;
             }
         }
-        progress.observe(&self.run);
-        progress.observed = progress.observed.max(events);
-        if events < progress.since || !progress.checks.is_done(&self.run.sim) {
-            return;
-        }
-        progress.done[progress.step] = true;
-        let finished = self.course.finished.entry(progress.key()).or_default();
-        *finished |= 1 << progress.step.min(63);
-        if progress.is_step_done() {
-            return;
-        }
-        // A step can be done before it is opened. The next one then begins with the event that counted last.
-        let late = progress.since < progress.counted;
-        progress.done_with = Some(if late { progress.counted } else { events });
-        // A task that is being carried out goes on to its end.
-        if !progress.is_showing() {
-            self.playback.playing = self.course.plays_on;
-        }
+        self.run.take_lost();
+        (progress.screen, progress.guess, progress.spare_writes) = (screen, None, 0);
+        self.stop_for_reader(progress);
     }
 
-    /// Finds who the screen's text is about, whenever another text comes up.
-    fn find_names(&mut self) {
-        let Some(progress) = &self.course.lesson else {
-            return;
-        };
+    /// Stops time at the moment that the screen's text describes. An action lets it run again.
+    fn stop_for_reader(&mut self, mut progress: LessonProgress) {
+        (progress.has_left, progress.shown_ms) = (false, 0.0);
+        progress.names = self.names(progress.current());
         let key = progress.text_key();
-        if key == progress.named_for {
-            return;
-        }
-        let names = self.names(progress.current());
-        let Some(progress) = &mut self.course.lesson else {
-            return;
-        };
-        progress.names = names;
         let named = |key: &str| markup::first_node(&self.words, &progress.text(&self.words, key));
         // Before a task, its button may be all that names a node.
         progress.moment = named(&key).or_else(|| named(&format!("{key}-task")));
-        progress.named_for = key;
+        if progress.is_step_done() {
+            self.course.record(progress.key(), 1 << progress.step);
+        }
+        progress.mark = Mark::for_text(self);
+        self.course.lesson = Some(progress);
+        if !self.course.plays_on {
+            (self.playback.playing, self.playback.is_held) = (false, true);
+        }
+    }
+
+    /// Notices when the run leaves the lesson's path. The closing screens invite that.
+    pub(super) fn check_lesson(&mut self) {
+        if let Some(progress) = &mut self.course.lesson {
+            progress.has_left = !progress.screen().is_closing() && !progress.mark.holds(&self.run);
+        }
     }
 
     /// The automatic speed, within the limits of the lesson's screen.

@@ -1,5 +1,7 @@
 //! Where the run comes from: the start of the visit, or a link.
 
+use core::cell::Cell;
+
 use otterkeeper_sim::request::{CreateMode, Op, Request};
 use otterkeeper_sim::sim::{ClientId, Sim, SimAction};
 
@@ -11,7 +13,16 @@ const WRITER: ClientId = ClientId(26);
 /// How many interventions that takes.
 pub(super) const OPENING: usize = 3;
 
+thread_local! {
+    static NEXT_ID: Cell<u64> = const { Cell::new(1) };
+}
+
+#[derive(Clone)]
 pub struct Origin {
+    /// Tells the runs of one visit apart.
+    pub id: u64,
+    /// Whether the run belongs to a lesson or a challenge.
+    pub(super) is_borrowed: bool,
     /// Whether this is the run that every visit begins with.
     pub is_first_run: bool,
     /// Whether the visitor has come back to it from the run that the address still names.
@@ -30,6 +41,8 @@ impl Origin {
     /// The run that every visit begins with.
     pub(super) const fn first(nodes: u8, seed: u64) -> Self {
         Self {
+            id: 0,
+            is_borrowed: false,
             is_first_run: true,
             has_returned: false,
             first_run: (nodes, seed),
@@ -42,6 +55,7 @@ impl Origin {
     /// Forgets what belongs to the old run.
     pub(super) fn reset(&mut self) {
         (self.is_first_run, self.note, self.opened_with) = (false, None, None);
+        (self.id, self.is_borrowed) = (NEXT_ID.replace(NEXT_ID.get() + 1), false);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Moving through a run: playing, pausing and seeking.
 
+mod announcer;
 pub(super) mod bookmark;
 mod pace;
 mod point;
@@ -10,6 +11,7 @@ pub(super) mod until;
 
 use otterkeeper_sim::base::time::Span;
 
+use self::announcer::Announcer;
 use self::reading::Reading;
 use super::Until;
 
@@ -29,6 +31,8 @@ pub struct Playback {
     /// Whether a test has fixed the speed.
     is_fixed: bool,
     reading: Reading,
+    /// `None` starts with the present moment.
+    announcer: Option<Announcer>,
     /// For how long time has run since the last move, in microseconds at the normal pace.
     waited_us: f64,
     /// For how long nothing has happened, in microseconds of wall time.
@@ -51,6 +55,7 @@ impl Default for Playback {
             pace: 0,
             is_fixed: false,
             reading: Reading::default(),
+            announcer: None,
             waited_us: 0.0,
             calm_us: 0.0,
             rest: 0.0,
@@ -107,11 +112,12 @@ impl Playback {
 
     /// Forgets what was planned from the present moment, because time jumps.
     fn leave_moment(&mut self) {
-        (self.reading, self.waited_us) = (Reading::default(), 0.0);
+        (self.reading, self.announcer, self.waited_us) = (Reading::default(), None, 0.0);
     }
 
     /// Notes a move. The page stopped time by itself, so it also lets it continue.
-    pub(super) const fn resume_after_move(&mut self) {
+    pub(super) fn resume_after_move(&mut self) {
+        self.announcer.iter_mut().for_each(Announcer::note_move);
         self.playing |= self.is_held;
         (self.is_held, self.waited_us) = (false, 0.0);
     }

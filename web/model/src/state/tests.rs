@@ -492,3 +492,111 @@ fn a_split_stops_at_two_leaders_at_any_pace_and_after_a_link_or_a_rewind() {
         assert_eq!(stop(&mut model), climax);
     }
 }
+
+#[test]
+fn the_visitors_runs_wait_while_they_are_elsewhere() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.update(Intervene::KillLeader);
+    model.update(Travel::Undo);
+    model.update(Client::Write(None));
+    let raft = (model.digest(), 2);
+    model.update(Learn::Sandbox { tree: true });
+    model.update(Game::Press("put".into()));
+    let scene = (model.digest(), 1);
+    for (tree, expected) in [(false, raft), (true, scene), (false, raft)] {
+        model.update(Learn::Begin("roles".into()));
+        model.update(Learn::Sandbox { tree });
+        assert_eq!((model.digest(), model.run.branches.len()), expected);
+    }
+}
+
+#[test]
+fn one_undo_takes_back_each_press_of_a_link() {
+    let mut model = Model::first_screen(NODES, SEED);
+    let mut counts = Vec::new();
+    let (split, heal) = (Intervene::SplitNetwork.into(), Intervene::Recover.into());
+    let cut = Intervene::IsolateLeader.into();
+    for press in [split, heal, cut, Action::from(Client::Write(None))] {
+        counts.push(model.run.interventions().len());
+        model.update(press);
+        model.pass(700);
+    }
+    let mut reader = opened(&model.shared_run().fragment());
+    while let Some(count) = counts.pop() {
+        reader.update(Travel::Undo);
+        assert_eq!(reader.run.interventions().len(), count);
+    }
+}
+
+#[test]
+fn a_scenes_file_opens_on_its_stage() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.open_scene("lock");
+    let file = SharedRun::from_file(model.record().script().as_bytes()).unwrap();
+    let mut reader = Model::first_screen(NODES, SEED);
+    reader.open_run(file);
+    assert!(reader.shows_tree() && !reader.choices().is_empty());
+}
+
+#[test]
+fn an_action_without_effect_says_why_until_the_next_move() {
+    let mut model = Model::first_screen(NODES, SEED);
+    for (action, key) in [
+        (Intervene::KillOrRestart, "no-effect-node"),
+        (Intervene::DropMessage, "no-effect-message"),
+        (Intervene::Recover, "no-effect-whole"),
+        (Intervene::Cut(Vec::new()), "no-effect-cut"),
+    ] {
+        model.update(action);
+        assert_eq!(model.ui.notice, Some(Notice::NoEffect(key)));
+    }
+    model.update(Intervene::KillLeader);
+    assert_eq!(model.ui.notice, None);
+}
+
+#[test]
+fn the_console_reports_refusals_mistakes_and_stats() {
+    use command::{Body, Mistake};
+    use otterkeeper_sim::request::Error;
+
+    let mut model = Model::at_ms(1_500);
+    let mut answer = |line: &str| {
+        model.type_in(line);
+        model.pass(200);
+        model.console_lines().pop().unwrap().body
+    };
+    let refused = answer("deleteall /zookeeper");
+    assert!(
+        matches!(refused, Body::Failed(Error::BadArguments, Some(_))),
+        "{refused:?}"
+    );
+    let mistake = |line: &str, mistake| Body::Mistake(line.into(), mistake);
+    assert_eq!(
+        answer("put /queue"),
+        mistake("put /queue", Mistake::Usage("put path value"))
+    );
+    assert!(matches!(
+        answer("lock"),
+        Body::Mistake(_, Mistake::Usage(_))
+    ));
+    assert_eq!(answer("kill 9"), mistake("kill 9", Mistake::OutOfRange));
+    for (line, has_stat) in [("get -s /", true), ("get /", false), ("ls -s /", true)] {
+        assert!(matches!(answer(line), Body::Text(text) if text.contains("mZxid") == has_stat));
+    }
+    let recalled = [true, true, false, false].map(|is_up| model.console.recall(is_up).to_owned());
+    assert_eq!(recalled, ["ls -s /", "get /", "ls -s /", ""]);
+}
+
+#[test]
+fn the_tree_lists_a_locks_holder_before_its_waiters() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.open_scene("lock");
+    for _ in 0..10 {
+        let (rows, ..) = crate::derived::rows::page(model.newest_tree().unwrap(), "", 0);
+        let line = rows
+            .iter()
+            .filter(|znode| znode.path().starts_with("/lock/"));
+        assert!(line.is_sorted_by_key(|znode| znode.stat().czxid));
+        model.pass(3_000);
+    }
+}

@@ -6,3 +6,4 @@ mod recall;
 pub(super) mod recorded;
 pub(super) mod run;
 pub(super) mod weight;
+pub(super) mod writes;

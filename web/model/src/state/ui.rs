@@ -38,6 +38,20 @@ pub struct UiState {
 }
 
 impl UiState {
+    /// Closes a notice that is about the moment before a move.
+    pub(super) fn close_passing_notice(&mut self) {
+        self.notice.take_if(|notice| {
+            matches!(
+                notice,
+                Notice::Copied
+                    | Notice::CodeCopied
+                    | Notice::Filed
+                    | Notice::NotReached
+                    | Notice::NoEffect(_)
+            )
+        });
+    }
+
     /// Shows a tab, and the panels at the side if that is where it is.
     pub(super) fn open(&mut self, tab: Tab) {
         self.tab = tab;

@@ -4,10 +4,12 @@
 //! `OTTERKEEPER_VISITORS=2000 cargo test -p otterkeeper-web-model visitor` sends more of them.
 
 mod causes;
+mod completeness;
 mod headline;
 mod progress;
 mod scene;
 mod statements;
+mod student;
 mod truth;
 
 use std::collections::BTreeMap;
@@ -320,7 +322,7 @@ fn follow_own_link(model: &mut Model, findings: &mut Findings) {
     let [sent, read] = [&mut *model, &mut reader].map(|it| {
         it.judge();
         let cells = Vec::from_iter(it.log_table().rows.into_iter().map(|row| row.cells));
-        (it.digest(), it.shows_tree(), it.headline().text, cells)
+        (it.digest(), it.shows_tree(), it.narration().text, cells)
     });
     if sent != read {
         findings.add(

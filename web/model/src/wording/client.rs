@@ -29,12 +29,12 @@ pub fn describe_client_event(words: &Words, client: ClientId, event: &ClientEven
         ClientEvent::CalledAgain { request, .. } => {
             say("client-again", &args![what = typed(request)])
         }
-        ClientEvent::Returned { reply, .. } => match &reply.result {
+        ClientEvent::Returned { reply, .. } => match crate::command::result_of(reply) {
             Ok(Response::Created { path, .. }) => {
                 say("client-created", &args![path, zxid = reply.zxid.0])
             }
             Ok(_) => say("client-returned", &args![zxid = reply.zxid.0]),
-            Err(error) => say("client-failed", &args![error = error_name(*error)]),
+            Err(error) => say("client-failed", &args![error = error_name(error)]),
         },
         ClientEvent::Unknown { .. } => say("client-unknown", &[]),
         ClientEvent::Watch(watch) => {

@@ -20,7 +20,7 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let words = &model.words;
     if model.ui.embedded {
-        let href = if model.course.learning {
+        let href = if model.course.learning && !model.course.plays_on {
             address::place(&model)
         } else {
             address::unembedded(&address::fragment())

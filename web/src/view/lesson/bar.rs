@@ -20,8 +20,8 @@ pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonPro
     let number = args![n = progress.number as u64];
     let phase = progress.phase();
     let text = match phase {
-        Phase::Lost => {
-            html! { <p class="lost" data-testid="lesson-lost">{ words.get("lesson-lost") }</p> }
+        Phase::Left => {
+            html! { <p data-testid="lesson-lost">{ words.get("lesson-lost") }</p> }
         }
         _ => {
             html! { <p data-testid="lesson-text">{ guessed(model, progress) }{ styled(model, &progress.text(words, &progress.text_key())) }</p> }
@@ -31,7 +31,7 @@ pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonPro
         Phase::Ready => "ready",
         Phase::Running => "running",
         Phase::Done => "done",
-        Phase::Lost => "lost",
+        Phase::Left => "left",
     };
     html! {
         <div class="lesson-bar" id="lesson" tabindex="-1" data-testid="lesson-step" data-step={progress.current().name.clone()} data-screen={progress.screen().name}
@@ -85,13 +85,13 @@ fn colour_of(model: &Model, term: &str) -> Option<String> {
 }
 
 fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
-    let all = progress.done.len();
+    let all = progress.lesson.steps.len();
     let label = |step: usize| {
         let place = args![n = step as u64 + 1, all = all as u64];
         model.words.with("lesson-step", &place)
     };
     let pips = (0..all).map(|step| {
-        let class = classes!(progress.done[step].then_some("done"));
+        let class = classes!(model.course.has_finished(step).then_some("done"));
         let here = (step == progress.step).then_some("step");
         html! { <button key={step} {class} aria-current={here} aria-label={label(step)} title={label(step)} onclick={props.handle.on(Learn::Step(step))}></button> }
     });
@@ -105,7 +105,7 @@ fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html 
     let is_busy = phase == Phase::Running && model.playback.playing;
     let fixed = |key: &'static str, action: Learn| (key, words.get(key), action);
     let (id, label, action) = match (phase, progress.screen().name) {
-        (Phase::Lost, _) => fixed("lesson-retry", Learn::Again),
+        (Phase::Left, _) => fixed("lesson-retry", Learn::Return),
         (Phase::Running, _) if is_busy => fixed("lesson-running", Learn::Show),
         (Phase::Running, _) => fixed("lesson-continue", Learn::Show),
         (Phase::Ready, _) => {
@@ -121,12 +121,18 @@ fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html 
     };
     let (before, after) = match phase {
         Phase::Done => (html! {}, icon(icon::NEXT)),
-        Phase::Lost => (icon(icon::UNDO), html! {}),
+        Phase::Left => (icon(icon::UNDO), html! {}),
         Phase::Running if is_busy => (icon(icon::CLOCK), html! {}),
         Phase::Ready | Phase::Running => (icon(icon::PLAY), html! {}),
     };
+    let onclick = props.handle.listener(move |handle, event: MouseEvent| {
+        // The second half of a double click would skip the screen that the first has opened.
+        if event.detail() != 2 {
+            handle.act(action.clone());
+        }
+    });
     html! {
-        <button class="cta" id={super::MAIN_BUTTON} data-testid={id} aria-disabled={is_busy.then_some("true")} onclick={props.handle.on(action)}>{ before }<span>{ label }</span>{ after }</button>
+        <button class="cta" id={super::MAIN_BUTTON} data-testid={id} aria-disabled={is_busy.then_some("true")} {onclick}>{ before }<span>{ label }</span>{ after }</button>
     }
 }
 
@@ -167,7 +173,7 @@ fn further(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html
         <div class="further">
             { for (progress.number + 1 == lessons().len()).then(|| server_link(model)) }
             <button data-testid="lesson-leave" onclick={props.handle.on(Learn::Leave)}>{ words.get("lesson-leave") }</button>
-            <a href={format!("#/print/{}", progress.lesson.name)} data-testid="print">{ words.get("lesson-print") }</a>
+            <a href={format!("#/print/{}", progress.lesson.name)} target={model.ui.embedded.then_some("_blank")} data-testid="print">{ words.get("lesson-print") }</a>
             { for recipes }
         </div>
     }

@@ -6,7 +6,7 @@ use otterkeeper_web_model::boards::challenges;
 use otterkeeper_web_model::clusters::{key_of, lessons};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::screens::{ANSWER, BREAK, QUESTION};
-use otterkeeper_web_model::state::{Model, Sheet, transcript};
+use otterkeeper_web_model::state::{Model, SOLUTION, Sheet, transcript};
 use otterkeeper_web_model::wording::markup;
 use yew::prelude::*;
 
@@ -72,7 +72,12 @@ pub(crate) fn Document(props: &DocumentProps) -> Html {
             )
         }
     };
-    html! { <main key="sheet" class="sheet" lang={words.lang.tag()} data-testid="sheet"><p class="back"><a href="#/learn">{ words.get("sheet-back") }</a></p>{ inside }</main> }
+    let print = Callback::from(|_: MouseEvent| {
+        // A sandboxed frame may refuse the dialog.
+        let _ = web_sys::window().map(|window| window.print());
+    });
+    let print = (props.sheet != Sheet::Server).then(|| html! { <button class="btn" data-testid="print-now" onclick={print}>{ words.get("sheet-print") }</button> });
+    html! { <main key="sheet" class="sheet" lang={words.lang.tag()} data-testid="sheet"><p class="back"><a href="#/learn">{ words.get("sheet-back") }</a>{ for print }</p>{ inside }</main> }
 }
 
 pub(crate) fn server_link(model: &Model) -> Html {
@@ -135,7 +140,8 @@ fn summary(words: &Words, lesson: &Lesson) -> Html {
 fn teachers(words: &Words) -> Html {
     let lessons = lessons()
         .into_iter()
-        .map(|lesson| of_teachers(words, &lesson));
+        .zip(0..)
+        .map(|(lesson, number)| of_teachers(words, &lesson, number));
     let other = Words::new(match words.lang {
         Lang::En => Lang::Ko,
         Lang::Ko => Lang::En,
@@ -144,13 +150,14 @@ fn teachers(words: &Words) -> Html {
     html! {
         <><h1>{ words.get("teach") }</h1><p>{ words.get("teach-intro") }</p>
         { for lessons }
+        { of_challenges(words, false) }{ of_challenges(words, true) }
         <h2>{ words.get("teach-differences") }</h2><p>{ words.get("teach-differences-text") }</p>
         <h2>{ words.get("teach-glossary") }</h2><table>{ for glossary }</table></>
     }
 }
 
 /// A lesson for teachers: its goal, how long it takes, what to read, and how each task is done.
-fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
+fn of_teachers(words: &Words, lesson: &Lesson, number: u64) -> Html {
     let key = key_of(lesson);
     let (texts, [question, answer, _]) = texts(words, lesson);
     let count = texts.iter().map(|(text, _)| text.split(' ').count());
@@ -172,7 +179,29 @@ fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
         paper = paper.map_or("", |(_, paper)| paper)
     ];
     html! {
-        <section><h2>{ words.get(&key) }</h2><p>{ words.get(&format!("{key}-goal")) }{ " " }{ words.with("teach-about", &about) }</p><ol>{ for solutions }</ol>
+        <section><h2>{ words.with("lesson-number", &args![n = number]) }{ ": " }{ words.get(&key) }</h2><p>{ words.get(&format!("{key}-goal")) }{ " " }{ words.with("teach-about", &about) }{ " " }{ summary_link(words, &lesson.name) }</p><ol>{ for solutions }</ol>
         <p><b>{ question }</b>{ " " }{ answer }</p></section>
     }
+}
+
+/// The challenges on correct Raft or those with a planted bug, each with its goal and solution.
+fn of_challenges(words: &Words, is_rule: bool) -> Html {
+    let [title, hint] = if is_rule {
+        ["rules", "rules-hint"]
+    } else {
+        ["challenges", "challenges-hint"]
+    };
+    let items = challenges().filter(|board| board.is_rule() == is_rule).map(|board| {
+        let address = format!("#/challenge/{}", board.name());
+        let goal = markup::plain(words, &words.get(&format!("{}-goal", board.key())));
+        html! {
+            <li><a href={address.clone()}>{ words.get(board.key()) }</a>{ ": " }{ goal }{ " " }
+            <a href={format!("{address}/{SOLUTION}")}>{ words.get("teach-solution") }</a>{ " \u{b7} " }{ summary_link(words, board.name()) }</li>
+        }
+    });
+    html! { <><h2>{ words.get(title) }</h2><p>{ words.get(hint) }</p><ol>{ for items }</ol></> }
+}
+
+fn summary_link(words: &Words, name: &str) -> Html {
+    html! { <a href={format!("#/print/{name}")} data-testid={format!("print-{name}")}>{ words.get("lesson-print") }</a> }
 }

@@ -7,6 +7,7 @@ use otterkeeper_web_model::command::{Body, Line, Mistake, USAGE, error_name};
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::state::{Client, GoneClient, Model};
 use otterkeeper_web_model::wording;
+use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 use crate::browser::dom;
@@ -196,10 +197,18 @@ fn console(props: &PanelProps, model: &Model) -> Html {
         None => format!("@{}>", model.console.at),
     };
     let enter = props.handle.listener(move |handle, event: KeyboardEvent| {
-        if event.key() == "Enter"
-            && let Some(text) = dom::take_input(&event)
-        {
-            handle.act(Client::Command(text));
+        match (
+            event.key().as_str(),
+            dom::target::<HtmlInputElement>(&event),
+        ) {
+            ("Enter", _) => {
+                handle.act(Client::Command(dom::take_input(&event).unwrap_or_default()))
+            }
+            (key @ ("ArrowUp" | "ArrowDown"), Some(input)) => {
+                event.prevent_default();
+                input.set_value(handle.write().console.recall(key == "ArrowUp"));
+            }
+            _ => {}
         }
     });
     let lines = model.console_lines();
@@ -257,6 +266,8 @@ fn describe(words: &Words, line: &Line) -> Html {
                 Mistake::NoData => words.get("mistake-data"),
                 Mistake::BadFlag(flag) => what("mistake-flag", flag),
                 Mistake::BadVersion(version) => what("mistake-version", version),
+                Mistake::Usage(usage) => what("mistake-usage", usage),
+                Mistake::OutOfRange => words.get("mistake-range"),
             };
             html! { <><span class="in">{ format!("> {typed}") }</span>{ "\n" }<span class="err">{ text }</span></> }
         }

@@ -88,7 +88,7 @@ fn asked(model: &Model) -> Vec<Bar<'_>> {
     let bars = calls.filter_map(|(client, call)| {
         let (state, end) = match &call.end {
             None => ("open", None),
-            Some(CallEnd::Returned { time, reply, .. }) => match reply.result {
+            Some(CallEnd::Returned { time, reply, .. }) => match command::result_of(reply) {
                 Ok(_) => ("ok", Some(*time)),
                 Err(_) => ("failed", Some(*time)),
             },
@@ -256,8 +256,8 @@ fn answer(words: &Words, bar: &Bar<'_>) -> (String, &'static str) {
     match &bar.call.end {
         None => (words.get("history-open"), icon::MINUS),
         Some(CallEnd::Unknown { .. }) => (words.get("history-unknown"), icon::MINUS),
-        Some(CallEnd::Returned { reply, .. }) => match &reply.result {
-            Err(error) => (command::error_name(*error), icon::CROSS),
+        Some(CallEnd::Returned { reply, .. }) => match command::result_of(reply) {
+            Err(error) => (command::error_name(error), icon::CROSS),
             Ok(Response::Data { data, .. }) => (command::show(data.as_deref()), icon::TICK),
             Ok(Response::Created { path, .. }) => (path.clone(), icon::TICK),
             Ok(Response::Children { names, .. }) => (format!("[{}]", names.join(", ")), icon::TICK),

@@ -276,9 +276,9 @@ fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
         }
         PacketBody::Request { request, .. } => quote = command::typed(request),
         PacketBody::Reply { reply, .. } => {
-            quote = match &reply.result {
+            quote = match command::result_of(reply) {
                 Ok(_) => format!("zxid {}", reply.zxid),
-                Err(error) => command::error_name(*error),
+                Err(error) => command::error_name(error),
             }
         }
         PacketBody::Watch { event, .. } => {

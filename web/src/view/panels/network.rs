@@ -6,6 +6,7 @@ use otterkeeper_web_model::state::{Intervene, delays, is_up};
 use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
+use crate::browser::dom;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::controls::header;
 use crate::view::widgets::field::Field;
@@ -27,7 +28,7 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
                 let state = words.get(if up { "stage-link-up" } else { "stage-link-cut" });
                 let label = words.with("stage-link", &args![from, to, state]);
                 html! {
-                    <button id={(from.0 == 1 && to.0 == 2).then_some("matrix")} aria-pressed={(!up).to_string()} aria-label={label.clone()} title={label} onclick={props.handle.on(Intervene::CutOrHeal(*from, *to))}>
+                    <button id={cell_id(from.0, to.0)} onkeydown={arrows(from.0, to.0)} aria-pressed={(!up).to_string()} aria-label={label.clone()} title={label} onclick={props.handle.on(Intervene::CutOrHeal(*from, *to))}>
                         { if up { "\u{b7}" } else { "\u{d7}" } }
                     </button>
                 }
@@ -71,6 +72,39 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
             </div>
         </section>
     }
+}
+
+/// The first cell is the one that the shortcut for the matrix focuses.
+fn cell_id(from: u64, to: u64) -> String {
+    if (from, to) == (1, 2) {
+        "matrix".into()
+    } else {
+        format!("matrix-{from}-{to}")
+    }
+}
+
+/// The arrow keys move through the matrix, across its diagonal.
+fn arrows(from: u64, to: u64) -> Callback<KeyboardEvent> {
+    Callback::from(move |event: KeyboardEvent| {
+        let (down, right) = match event.key().as_str() {
+            "ArrowUp" => (-1, 0),
+            "ArrowDown" => (1, 0),
+            "ArrowLeft" => (0, -1),
+            "ArrowRight" => (0, 1),
+            _ => return,
+        };
+        dom::consume(&event);
+        let cell = |steps: i64| {
+            (
+                from.saturating_add_signed(down * steps),
+                to.saturating_add_signed(right * steps),
+            )
+        };
+        let (from, to) = Some(cell(1))
+            .filter(|(from, to)| from != to)
+            .unwrap_or(cell(2));
+        dom::focus(&cell_id(from, to));
+    })
 }
 
 /// A script that clogs every direction, so that a visitor delivers each message by hand.

@@ -7,7 +7,8 @@ use otterkeeper_sim::service::tree::{Tree, Znode};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::rows::{self, SHOWN, page};
 use otterkeeper_web_model::i18n::{Word, Words, seconds};
-use otterkeeper_web_model::state::{Action, Client, HeldTree, Model, Panel};
+use otterkeeper_web_model::state::{Action, Client, HeldTree, Model, Outcome, Panel};
+use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
 use crate::browser::dom;
@@ -38,7 +39,7 @@ pub(crate) fn chooser(props: &PanelProps, model: &Model, name: &str) -> Html {
     let buttons = model.cluster().members().into_iter().map(|id| {
         let down = model.cluster().member(id).is_none();
         html! {
-            <button key={id.0} class={classes!(down.then_some("gone"))} aria-pressed={(model.console.at == id).to_string()} data-testid={format!("at-{id}")} onclick={props.handle.on(Client::At(id))}>{ id.0 }</button>
+            <button key={id.0} class={classes!(down.then_some("down"))} aria-pressed={(model.console.at == id).to_string()} data-testid={format!("at-{id}")} onclick={props.handle.on(Client::At(id))}>{ id.0 }</button>
         }
     });
     html! { <div class="as" role="group" aria-label={name.to_owned()}><span>{ name }</span>{ for buttons }</div> }
@@ -63,7 +64,7 @@ fn tree(props: &PanelProps, model: &Model, applied: &Tree) -> Html {
             name => name,
         };
         let kind = kind(znode.mode());
-        let value = znode.data().filter(|data| !data.is_empty()).map(|data| command::show(Some(data))).unwrap_or_default();
+        let value = znode.data().filter(|data| !data.is_empty()).map(|data| wording::stored_name(&command::show(Some(data)))).unwrap_or_default();
         let watches = watched.iter().filter(|watched| **watched == path).count();
         html! {
             <li key={path} style={format!("padding-left:{}px", depth * 14)}>
@@ -93,8 +94,21 @@ fn tree(props: &PanelProps, model: &Model, applied: &Tree) -> Html {
             <ul class="tree">{ for rows }</ul>
             { if all == 0 { html! { <p class="empty">{ words.get("znodes-none") }</p> } } else { html! {} } }
             { stat(props, model, tree) }
+            <div role="status">{ refusal(model) }</div>
         </>
     }
+}
+
+/// Why the last command was refused. The console that prints it is in another tab.
+fn refusal(model: &Model) -> Option<Html> {
+    let (call, Outcome::Refused(error)) = model.last_call(model.console.client?)? else {
+        return None;
+    };
+    let text = model.words.with(
+        "znodes-refused",
+        &args![call, error = command::error_name(error)],
+    );
+    Some(html! { <p class="quote bad" data-testid="znodes-refused">{ text }</p> })
 }
 
 /// The applied index of the node whose tree is shown.

@@ -11,8 +11,10 @@ use crate::model_handle::ModelHandle;
 use crate::view::widgets::field::Field;
 use crate::view::widgets::icon::{self, icon};
 
+const NOTE_FIELD: &str = "note-field";
+
 /// The line that takes the place of the headline, if there is one.
-pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
+pub(super) fn above(model: &Model) -> Option<Html> {
     if let Some(dev) = model.shown_dev() {
         let lost = dev.is_lost.then(|| model.words.get("dev-lost"));
         let why = lost.or_else(|| Some(dev.refusal.as_ref()?.text(&model.words)))?;
@@ -20,7 +22,7 @@ pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
             html! { <p class="hint bad" role="alert" data-testid="dev-trouble" data-lost={dev.is_lost.to_string()}>{ why }</p> },
         );
     }
-    recorded_line(model).or_else(|| note(handle, model))
+    recorded_line(model)
 }
 
 /// Warns that the nodes have a bug, or among all panels that they lack PreVote, and offers the cure.
@@ -42,11 +44,7 @@ pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
 }
 
 /// Explains the fourth role where a lesson stops at one before the lesson on votes introduces it.
-/// In a challenge, explains a move that has failed.
 pub(super) fn aside(model: &Model) -> Option<Html> {
-    if let Some(setback) = model.setback() {
-        return Some(html! { <p class="hint" role="status" data-testid="setback">{ setback }</p> });
-    }
     model
         .course
         .lesson
@@ -63,6 +61,12 @@ pub(super) fn aside(model: &Model) -> Option<Html> {
     )
 }
 
+/// Explains why a move in a challenge has led nowhere.
+pub(super) fn setback(model: &Model) -> Option<Html> {
+    let text = model.setback()?;
+    Some(html! { <p class="hint" role="status" data-testid="setback">{ text }</p> })
+}
+
 /// Says that the stage shows a recording of real servers.
 fn recorded_line(model: &Model) -> Option<Html> {
     let Recorded { start, members, .. } = model.recorded.as_ref()?;
@@ -74,28 +78,40 @@ fn recorded_line(model: &Model) -> Option<Html> {
     Some(html! { <p class="hint" data-testid="recorded"><span>{ what }</span></p> })
 }
 
-/// The field for a note that goes with the link.
+/// The field for a note that goes with the link, and the button for the embedding code.
 fn note_field(handle: &ModelHandle, model: &Model) -> Html {
     let words = &model.words;
-    let enter = handle.listener(move |held, event: KeyboardEvent| {
-        if event.key() == "Enter" {
-            let note = dom::input(&event).filter(|text| !text.trim().is_empty());
-            held.act(Ui::Note(note));
-            share::share(held);
+    let take_note = |handle: &ModelHandle| {
+        let note = Some(dom::value(NOTE_FIELD)).filter(|text| !text.trim().is_empty());
+        handle.act(Ui::Note(note));
+    };
+    let enter = handle.listener(move |handle, event: KeyboardEvent| {
+        if event.key() == "Enter" && !event.is_composing() {
+            take_note(handle);
+            share::share(handle);
         }
     });
-    html! { <Field name="note-field" class="note-field" label={words.get("note-field")} value={model.origin.note.clone().unwrap_or_default()} onkeydown={enter} /> }
+    let embed = handle.listener(move |handle, _: MouseEvent| {
+        take_note(handle);
+        share::share_embedded(handle);
+    });
+    html! {
+        <>
+            <Field name={NOTE_FIELD} class="note-field" label={words.get("note-field")} value={model.origin.note.clone().unwrap_or_default()} onkeydown={enter} />
+            <button class="btn" data-testid="copy-embed" onclick={embed}>{ words.get("note-embed") }</button>
+        </>
+    }
 }
 
 /// The note that came with the link.
-fn note(handle: &ModelHandle, model: &Model) -> Option<Html> {
+pub(super) fn note(handle: &ModelHandle, model: &Model) -> Option<Html> {
     let note = model
         .origin
         .note
         .as_ref()
         .filter(|_| model.ui.notice != Some(Notice::Copied))?;
     Some(html! {
-        <p class="hint" data-testid="note"><span>{ note }</span>
+        <p class="hint note" data-testid="note"><span tabindex="0">{ note }</span>
             <button class="close" aria-label={model.words.get("close")} onclick={handle.on(Ui::Note(None))}>{ icon(icon::CROSS) }</button>
         </p>
     })
@@ -124,6 +140,8 @@ pub(crate) fn notice(handle: &ModelHandle, model: &Model) -> Html {
         Notice::Copied if model.course.lesson.is_some() => words.get("notice-copied-screen"),
         Notice::Copied if model.course.attempt.is_some() => words.get("notice-copied-moves"),
         Notice::Copied => words.get("notice-copied"),
+        Notice::CodeCopied => words.get("notice-copied-code"),
+        Notice::NoEffect(key) => words.get(key),
         Notice::NewRun => words.get("notice-new-run"),
         Notice::Filed => words.get("notice-filed"),
         Notice::Link(link) => link.clone(),

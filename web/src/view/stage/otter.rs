@@ -249,7 +249,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
     } else if otter.is_detailed {
         let term = state.map(|it| format!(" \u{b7} {it}")).unwrap_or_default();
-        text("role", at(0.0, 46.0), format!("{}{term}", otter.id))
+        html! { <>{ plate("plate", at(0.0, 56.0), at(92.0, 28.0), 14) }{ text("tag-text strong", at(0.0, 56.0), format!("{}{term}", otter.id)) }</> }
     } else {
         html! { <>{ plate("plate", at(0.0, 52.0), at(34.0, 26.0), 13) }{ text("tag-text strong", at(0.0, 52.0), otter.id.to_string()) }</> }
     };

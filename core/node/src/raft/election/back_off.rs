@@ -68,6 +68,11 @@ impl Raft {
         let measured = if is_slow { took.times(2) } else { Span(0) };
         let doubled = match self.back_off.terms.saturating_sub(FREE_TERMS) {
             0 => Span(0),
+            // Without PreVote, a candidate that cannot win starts term after term. If those who
+            // refuse it waited each time, none of them would get its turn.
+            _ if self.vote.voted_for.is_none() && self.config.has_planted_bug(Flaw::NoPreVote) => {
+                Span(0)
+            }
             failed => self.config.election_max.times(1 << failed.min(16)),
         };
         let extra = measured.max(doubled).min(LONGEST);

@@ -58,7 +58,9 @@ impl Model {
         let Some(board) = boards::challenges().find(|board| board.name() == name) else {
             return false;
         };
+        self.set_run_aside();
         self.set_up(board);
+        self.origin.is_borrowed = true;
         (self.course.learning, self.course.rules_first) = (true, board.is_rule());
         self.playback.playing = false;
         let is_solution = moves == SOLUTION;
@@ -111,11 +113,7 @@ impl Model {
     /// Skips to the end of the move under way.
     pub(super) fn finish_turn(&mut self) {
         while let Some(end) = self.course.attempt.as_ref().and_then(Attempt::deadline) {
-            if self.run.has_event_by(end) {
-                self.run.step();
-            } else {
-                self.run.advance(end, 1);
-            }
+            self.run.step_until(end);
             self.judge_attempt();
         }
     }
@@ -149,12 +147,7 @@ impl Model {
                 self.begin_turn(next);
             }
         } else if attempt.is_solved() {
-            let best = self
-                .course
-                .finished
-                .entry(board.score_key())
-                .or_insert(u64::MAX);
-            *best = (*best).min(count as u64);
+            self.course.record(board.score_key(), count as u64);
         }
     }
 

@@ -1,9 +1,9 @@
 //! What a client's card says about its last call.
 
 use otterkeeper_sim::request::Error;
-use otterkeeper_sim::sim::{Call, CallEnd};
 
 use crate::command::error_name;
+use crate::state::timeline::writes::WriteEnd;
 use crate::state::{Guest, Model, Outcome};
 
 pub struct CallReport {
@@ -43,27 +43,26 @@ impl Model {
         })
     }
 
-    /// On how many nodes a client's write is stored, if it is the newest one that its node has.
+    /// What has become of a client's write, or on how many nodes it is stored.
     fn whereabouts(&self, guest: Guest, call: &str, outcome: &Outcome) -> Option<String> {
-        let value = call.strip_prefix("set ")?;
-        let Some(write) = self
-            .newest_write(&[guest.home])
-            .filter(|it| it.value == value)
-        else {
-            let is_lost =
-                *outcome != Outcome::Accepted && self.discarded_values().any(|it| it == value);
-            return is_lost.then(|| self.words.get("card-discarded"));
-        };
-        // Another client may have written the same value since.
-        let is_own = |call: &Call| matches!(call.end, Some(CallEnd::Returned { zxid, .. }) if zxid == write.id.index);
-        let key = match (outcome, write.is_committed) {
-            (Outcome::Accepted, true) if self.cluster().calls(guest.id).any(is_own) => {
-                "card-stored"
+        let own = self.run.writes().rfind(|write| write.client == guest.id)?;
+        if self.is_real() || call.strip_prefix("set ") != Some(&own.value) {
+            return None;
+        }
+        match (own.end, outcome) {
+            (Some(WriteEnd::Discarded), _) => return Some(self.words.get("card-discarded")),
+            (Some(WriteEnd::Committed(_)), Outcome::Unknown) => {
+                return Some(self.words.get("card-committed"));
             }
+            _ => {}
+        }
+        let newest = self.newest_write(&[guest.home]);
+        let write = newest.filter(|copies| own.entries.contains(&copies.id))?;
+        let key = match (outcome, write.is_committed) {
+            (Outcome::Accepted, true) => "card-stored",
             (Outcome::Waiting, false) if write.count == 0 => "log-wet",
             (Outcome::Waiting, false) if self.reaches_majority(guest.home) => "card-so-far",
             (Outcome::Waiting, false) => "card-stuck",
-            (Outcome::Unknown, true) => "card-committed",
             _ => return None,
         };
         let all = self.cluster().members().len() as u64;

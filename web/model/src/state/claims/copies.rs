@@ -45,10 +45,4 @@ impl Model {
             is_committed,
         })
     }
-
-    /// The values of the writes that have just been discarded, the latest one last.
-    pub(crate) fn discarded_values(&self) -> impl Iterator<Item = String> {
-        let discarded = self.logs.discarded.iter().filter(|_| !self.is_real());
-        discarded.filter_map(|it| command::written(&it.entry))
-    }
 }

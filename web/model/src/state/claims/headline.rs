@@ -59,7 +59,7 @@ impl Model {
     }
 
     pub fn headline(&self) -> Headline {
-        let narration = self.narration();
+        let narration = self.shown_narration();
         let is_tree = self.shows_tree() && self.working_leader().is_some();
         let is_alarm = self.broken_guarantee().is_some();
         let is_paused = !self.playback.playing && self.shown_dev().is_none() && !is_alarm;
@@ -83,6 +83,15 @@ impl Model {
         }
     }
 
+    /// The lines that the visitor sees.
+    pub(crate) fn shown_narration(&self) -> Narration {
+        let news = self
+            .announcement()
+            .filter(|_| self.broken_guarantee().is_none());
+        news.unwrap_or_else(|| self.narration())
+    }
+
+    /// The lines about the present moment.
     pub(crate) fn narration(&self) -> Narration {
         let words = &self.words;
         if let Some(guarantee) = self.broken_guarantee() {
@@ -215,7 +224,7 @@ mod tests {
                 "\u{201c}fish\u{201d} was discarded",
                 "crab",
             ),
-            (Intervene::HealAll, "as a new write", "fish"),
+            (Intervene::HealAll, "was still waiting", "fish"),
         ] {
             let mut model = Model::first_screen(5, 42);
             watch(&mut model, "pull the plug");
@@ -255,7 +264,7 @@ mod tests {
             model.update(Travel::To(Span::from_ms(1_500 + seed * 7)));
             model.update(Intervene::SplitNetwork);
             model.update(Travel::Play(true));
-            (0..2_000).for_each(|_| model.frame(16.0));
+            (0..2_500).for_each(|_| model.frame(16.0));
             assert!(
                 !model.playback.playing && model.old_leader().is_some(),
                 "{seed}"

@@ -36,7 +36,7 @@ pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>
         PacketBody::Request { .. } => asked(request_of(model, flight)?)?,
         PacketBody::Reply { reply, .. } => {
             let asked = asked(request_of(model, flight)?)?;
-            match &reply.result {
+            match command::result_of(reply) {
                 Ok(Response::Data { data, .. }) => clipped(&command::show(data.as_deref()), VALUE),
                 Ok(_) => format!("{YES} {asked}"),
                 Err(_) => format!("{NO} {asked}"),

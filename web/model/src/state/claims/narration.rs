@@ -3,6 +3,7 @@
 
 mod cuts;
 mod leaderless;
+pub(crate) mod news;
 mod real;
 mod rejoin;
 #[cfg(test)]
@@ -11,10 +12,9 @@ mod write;
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::raft::note::{Role, RoleReason};
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::SimAction;
 
-use super::election::StepDown;
 use crate::i18n::Word;
 use crate::state::observed::last_move::{LastMove, MoveKind};
 use crate::state::observed::majority::reached_by;
@@ -54,6 +54,14 @@ impl Narration {
         }
     }
 
+    /// Adds a sentence to the end of the second line, unless the lines have it.
+    fn and(mut self, sentence: Option<String>) -> Self {
+        if let Some(sentence) = sentence.filter(|sentence| *sentence != self.text) {
+            self.extra = format!("{} {sentence}", self.extra).trim_start().to_owned();
+        }
+        self
+    }
+
     fn step(self) -> Self {
         Self {
             is_step: true,
@@ -85,7 +93,11 @@ impl Model {
             return self.observed(leader);
         }
         match self.last_move() {
-            Some(last) => self.answer(&last, leader),
+            Some(last) => {
+                let answer = self.answer(&last, leader);
+                let has_room = !answer.is_step || last.kind == MoveKind::Write;
+                answer.and(self.stuck_writes(leader).filter(|_| has_room))
+            }
             None => Narration {
                 invites: true,
                 ..self.lines(["news-first", "news-simulated"], leader)
@@ -116,7 +128,7 @@ impl Model {
     }
 
     fn after_election(&self, last: &LastMove, leader: NodeId, won: u64) -> Narration {
-        let victory = self.victory(last, leader);
+        let victory = self.victory(last, leader, won);
         let view = self.sim().node(leader);
         // A new leader's first commit leaves its victory some time on the stage.
         let has_committed = view.is_some_and(|view| {
@@ -134,12 +146,12 @@ impl Model {
             }
             return Narration {
                 text: rivalry.text,
-                detail: self.line("news-won", leader),
+                detail: self.votes_for(leader, won),
                 ..victory.step()
             };
         }
         let sequel = match last.kind {
-            MoveKind::Repair => self.outcome_of_writes(last, leader),
+            MoveKind::Repair => self.outcome_of_writes(last),
             MoveKind::Cut | MoveKind::Split => self.cut_off_from(leader, won),
             _ => None,
         };
@@ -154,15 +166,13 @@ impl Model {
     }
 
     /// Adds what else a visitor can do, if this ends the first election that they have caused.
-    fn with_hint(&self, mut outcome: Narration) -> Narration {
+    fn with_hint(&self, outcome: Narration) -> Narration {
         // One election came before any move.
-        if self.chronicle().elections.len() == 2 {
-            outcome.extra = self.words.get("news-hint");
-        }
-        outcome
+        let is_first = self.chronicle().elections.len() == 2;
+        outcome.and(is_first.then(|| self.words.get("news-hint")))
     }
 
-    fn victory(&self, last: &LastMove, leader: NodeId) -> Narration {
+    fn victory(&self, last: &LastMove, leader: NodeId, won: u64) -> Narration {
         let election = self.chronicle().elections.pop();
         let took = election.and_then(|election| match election.after? {
             (ObservedAction::Killed(id), at) if last.kind == MoveKind::Stop(id) => {
@@ -178,14 +188,13 @@ impl Model {
             None if is_healed => self.line("news-whole", leader),
             None => self.line("news-elected", leader),
         };
-        let mut detail = self.line("news-won", leader);
-        let kept = self.held_by(leader).filter(|value| {
-            took.is_some()
-                && self
-                    .confirmed_writes()
-                    .max()
-                    .is_some_and(|last| last.1 == *value)
-        });
+        let mut detail = self.votes_for(leader, won);
+        let confirmed = self
+            .last_committed()
+            .filter(|write| write.changed <= last.event);
+        let kept = self
+            .held_by(leader)
+            .filter(|value| took.is_some() && confirmed.is_some_and(|write| write.value == *value));
         if let Some(value) = kept {
             detail = format!("{detail} {}", self.words.with("news-kept", &args![value]));
         }
@@ -250,9 +259,20 @@ impl Model {
         let own = match last.kind {
             MoveKind::Write => self.sending(last),
             MoveKind::Cut | MoveKind::Split => self.cut_links(last),
+            MoveKind::Repair => self.revived(last),
             _ => None,
         };
         own.unwrap_or_else(|| intervention_text(&self.words, &last.last))
+    }
+
+    /// The nodes that a move has restarted or woken up, if it has done that to several.
+    fn revived(&self, last: &LastMove) -> Option<String> {
+        let nodes = last.actions.iter().filter_map(|action| match action {
+            SimAction::Restart(id) | SimAction::Resume(id) => Some(*id),
+            _ => None,
+        });
+        let nodes = Vec::from_iter(nodes);
+        (nodes.len() > 1).then(|| self.line_of_nodes("news-revived", &nodes))
     }
 
     fn reach_of(&self, leader: NodeId) -> String {
@@ -260,17 +280,6 @@ impl Model {
         let all = self.voters().len() as u64;
         self.words
             .with("news-enough", &args![node = leader, up, all])
-    }
-
-    fn step_down_text(&self, end: StepDown) -> Option<String> {
-        let key = match end.why {
-            RoleReason::HigherTerm => "news-saw-higher-term",
-            RoleReason::NoQuorum => "news-lost-majority",
-            RoleReason::DiskStalled => "news-disk-stalled",
-            RoleReason::LeadershipTransferred => "news-handed-over",
-            _ => return None,
-        };
-        Some(self.line(key, end.node))
     }
 
     /// Whether all voters run and all their links are up.
@@ -307,14 +316,19 @@ impl Model {
 
     /// A sentence about one node or several, such as "nodes 1, 2 and 4".
     fn line_of_nodes(&self, key: &str, ids: &[NodeId]) -> String {
-        let mut names = Vec::from_iter(ids.iter().map(NodeId::to_string));
-        let mut nodes = names.pop().unwrap_or_default();
-        if !names.is_empty() {
-            nodes = self
+        let names = ids.iter().map(NodeId::to_string).collect();
+        self.words.with(key, &self.listed("nodes", names))
+    }
+
+    /// The arguments for a list: its items joined under this name, and their number.
+    fn listed(&self, name: &'static str, mut items: Vec<String>) -> [(&'static str, Word); 2] {
+        let count = Word::Count(items.len() as u64);
+        let mut list = items.pop().unwrap_or_default();
+        if !items.is_empty() {
+            list = self
                 .words
-                .with("news-and", &args![others = names.join(", "), last = nodes]);
+                .with("news-and", &args![others = items.join(", "), last = list]);
         }
-        self.words
-            .with(key, &args![nodes, n = Word::Count(ids.len() as u64)])
+        [(name, list.into()), ("n", count)]
     }
 }

@@ -51,7 +51,7 @@ impl Model {
         if has_just_won || self.course.learning {
             return has_just_won.then_some(leader);
         }
-        self.narration().winner
+        self.shown_narration().winner
     }
 
     /// The votes that candidates have been given by others, if time stands still.

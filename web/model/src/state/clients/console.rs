@@ -5,10 +5,10 @@ use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::request::{Op, Request};
 use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
-use otterkeeper_sim::sim::{ClientId, ClientView, SimAction};
+use otterkeeper_sim::sim::{ClientEvent, ClientId, ClientView, EventDetail, SimAction, SimEvent};
 
 use crate::clusters::WORKLOAD;
-use crate::command::{self, Body, Line};
+use crate::command::{self, Body, Line, Mistake};
 use crate::state::{Client, Model, client_event};
 
 /// How many znodes one transaction of `deleteall` deletes, as in zkCli.
@@ -30,6 +30,11 @@ pub struct Console {
     pub repeat: bool,
     /// Lines of the console that come from the page and not from a client, with the event that they follow.
     page_lines: Vec<(u64, Line)>,
+    /// The events of the reads that were typed with `-s`.
+    with_stat: Vec<u64>,
+    /// What was typed, and how many lines back the arrow keys have gone.
+    history: Vec<String>,
+    recalled: usize,
 }
 
 impl Default for Console {
@@ -39,14 +44,29 @@ impl Default for Console {
             client: None,
             repeat: false,
             page_lines: Vec::new(),
+            with_stat: Vec::new(),
+            history: Vec::new(),
+            recalled: 0,
         }
     }
 }
 
 impl Console {
+    /// The line before or after the one that was recalled last. After the newest comes an empty one.
+    pub fn recall(&mut self, is_earlier: bool) -> &str {
+        let step = if is_earlier { 1 } else { -1 };
+        self.recalled = self
+            .recalled
+            .saturating_add_signed(step)
+            .min(self.history.len());
+        let line = self.history.get(self.history.len() - self.recalled);
+        line.map_or("", String::as_str)
+    }
+
     /// Forgets what belongs to the old run.
     pub(crate) fn reset(&mut self) {
         self.page_lines.clear();
+        self.with_stat.clear();
         (self.client, self.at) = (None, NodeId(1));
     }
 }
@@ -99,21 +119,24 @@ impl Model {
         if typed.is_empty() {
             return;
         }
+        self.console.history.push(typed.to_owned());
+        self.console.recalled = 0;
         match command::parse(typed) {
+            Ok(command::Parsed::WithStat(request)) => {
+                self.call(vec![request]);
+                self.console.with_stat.push(self.events());
+            }
             Ok(command::Parsed::Request(request)) => self.call(vec![request]),
             Ok(command::Parsed::DeleteAll(path)) => self.call(self.deletes(&path)),
             Ok(command::Parsed::Help) => self.print(Body::Help(typed.to_owned())),
-            Err(mistake) => {
-                let interventions = match mistake {
-                    command::Mistake::Unknown(_) => self.scripted(typed),
-                    _ => Vec::new(),
-                };
-                self.print(match interventions.is_empty() {
-                    true => Body::Mistake(typed.to_owned(), mistake),
-                    false => Body::Typed(typed.to_owned()),
-                });
-                self.act(interventions);
-            }
+            Err(Mistake::Unknown(word)) => match self.scripted(typed, word) {
+                Ok(interventions) => {
+                    self.print(Body::Typed(typed.to_owned()));
+                    self.act(interventions);
+                }
+                Err(mistake) => self.print(Body::Mistake(typed.to_owned(), mistake)),
+            },
+            Err(mistake) => self.print(Body::Mistake(typed.to_owned(), mistake)),
         }
     }
 
@@ -153,7 +176,7 @@ impl Model {
     }
 
     /// What a script would mean by this line: for the selected client first, and else for the cluster.
-    fn scripted(&mut self, typed: &str) -> Vec<SimAction> {
+    fn scripted(&mut self, typed: &str, command: String) -> Result<Vec<SimAction>, Mistake> {
         let before = self.console.client;
         let (client, mut interventions) = self.addressed();
         let name = format!("client-{}", client.0);
@@ -166,9 +189,14 @@ impl Model {
                 interventions = self.meant(&self.with_own_client(typed));
             }
         }
-        let nodes = self.run.nodes;
-        interventions.retain(|one| crate::shared_run::is_sane(one, nodes));
-        interventions
+        let is_sane = |one| crate::shared_run::is_sane(one, self.run.nodes);
+        if interventions.is_empty() {
+            Err(command::usage_of(&command).map_or(Mistake::Unknown(command), Mistake::Usage))
+        } else if interventions.iter().all(is_sane) {
+            Ok(interventions)
+        } else {
+            Err(Mistake::OutOfRange)
+        }
     }
 
     /// Lets a line that begins with a letter mean the client that has this letter on the stage.
@@ -251,7 +279,9 @@ impl Model {
         let events = self.sim().events();
         // A scene's application would bury the visitor's own commands.
         let is_scene = self.scene().is_some();
+        let mut stats = StatReads::default();
         for event in self.run.journal() {
+            let stat = stats.follow(event, &self.console.with_stat);
             while let Some((_, line)) = own.next_if(|(after, _)| *after < event.number) {
                 lines.push(line.clone());
             }
@@ -273,11 +303,48 @@ impl Model {
                         _ => lines.push(line),
                     }
                 }
+                if let (
+                    Some(stat),
+                    Some(Line {
+                        body: Body::Text(text),
+                        ..
+                    }),
+                ) = (stat, lines.last_mut())
+                {
+                    *text = format!("{text}\n{stat}");
+                }
             }
         }
         let own = own.filter(|(after, _)| *after <= events);
         lines.extend(own.map(|(_, line)| line.clone()));
         let skip = lines.len().saturating_sub(LINES);
         lines.split_off(skip)
+    }
+}
+
+/// The reads with `-s` that have no reply yet, each with the number of its call once it is sent.
+#[derive(Default)]
+struct StatReads<'a>(Vec<(ClientId, &'a Request, Option<u64>)>);
+
+impl<'a> StatReads<'a> {
+    /// Returns the Stat to print, if this event is the reply to such a read.
+    fn follow(&mut self, event: &'a SimEvent, with_stat: &[u64]) -> Option<String> {
+        if let EventDetail::Intervened(SimAction::Client { client, request }) = &event.what
+            && with_stat.contains(&event.number)
+        {
+            self.0.push((*client, request, None));
+        }
+        let (client, what) = client_event(&event.what)?;
+        let mut own = self.0.iter_mut().filter(|read| read.0 == client);
+        match what {
+            ClientEvent::Called { tag, request } => {
+                own.find(|read| read.1 == request && read.2.is_none())?.2 = Some(*tag);
+                None
+            }
+            ClientEvent::Returned { tag, reply } if own.any(|read| read.2 == Some(*tag)) => {
+                command::stat_of(reply)
+            }
+            _ => None,
+        }
     }
 }

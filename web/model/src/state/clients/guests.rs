@@ -153,8 +153,8 @@ impl Model {
         let outcome = match &call.end {
             None => Outcome::Waiting,
             Some(CallEnd::Unknown { .. }) => Outcome::Unknown,
-            Some(CallEnd::Returned { reply, .. }) => match &reply.result {
-                Err(error) => Outcome::Refused(*error),
+            Some(CallEnd::Returned { reply, .. }) => match command::result_of(reply) {
+                Err(error) => Outcome::Refused(error),
                 Ok(Response::Data { data, .. }) => Outcome::Read(command::show(data.as_deref())),
                 Ok(_) => Outcome::Accepted,
             },

@@ -2,10 +2,12 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::request::{CreateMode, Op, Request};
-use otterkeeper_sim::sim::{ClientId, SimAction};
+use otterkeeper_sim::sim::{ClientId, ClientView, SimAction};
 
 use super::console::TIMEOUT_MS;
+use crate::clusters::WORKLOAD;
 use crate::state::observed::majority::reached_by;
+use crate::state::timeline::writes::Write;
 use crate::state::{Guest, Model};
 
 /// The znode whose value the otters hold.
@@ -49,45 +51,89 @@ impl Model {
     }
 
     fn writes_so_far(&self) -> usize {
-        let done = self.run.interventions().iter().map(|one| &one.intervention);
-        done.filter(
-            |it| matches!(it, SimAction::Client { request, .. } if value_of(request).is_some()),
-        )
-        .count()
+        self.run.writes().count()
     }
 
-    /// Writes `/otter` on each island that has a client, or else through the leader. Without a
-    /// leader it asks another node.
+    /// Writes `/otter` on each island on which a node runs. `value` goes to the largest.
     pub(crate) fn write(&mut self, mut value: Option<String>) {
-        // The task's client will not do if the visitor has just cut off its node.
-        let can_write = |id| {
-            let node = self.client_view(id).and_then(|it| it.node);
-            node.is_some_and(|node| self.leader() == Some(node) || !self.sim().is_isolated(node))
+        let mut islands = self.islands();
+        let is_split = islands.len() > 1;
+        islands.retain(|island| island.iter().any(|id| self.sim().node(*id).is_some()));
+        let clients = if is_split && !islands.is_empty() {
+            islands
+                .into_iter()
+                .map(|island| self.client_within(island))
+                .collect()
+        } else {
+            vec![self.client_of_leader()]
         };
-        if let Some(write @ SimAction::Client { client, .. }) = self.write_of_task()
-            && value.is_none()
-            && can_write(client)
-        {
-            return self.act(vec![write]);
+        for client in clients {
+            self.write_as(client, value.take());
         }
-        let on = |island: Vec<NodeId>| self.own_clients().rfind(|it| island.contains(&it.home));
-        let sides: Vec<Guest> = self.islands().into_iter().filter_map(on).collect();
-        if sides.len() > 1 {
-            for guest in sides {
-                self.write_as(guest.id, value.take());
-            }
-            return;
-        }
-        let is_up = |id: &NodeId| self.sim().node(*id).is_some();
-        let shown = Some(self.console.at).filter(is_up);
-        let any = || self.sim().nodes().find(is_up);
-        let Some(node) = self.leader().or(shown).or_else(any) else {
-            return;
-        };
-        self.console.at = node;
-        let (client, opening) = self.client_on(node);
+    }
+
+    /// A client on the leader, or else on another node. It is opened if there is none.
+    fn client_of_leader(&mut self) -> ClientId {
+        let mut others = [self.console.at].into_iter().chain(self.sim().nodes());
+        let running = others.find(|id| self.sim().node(*id).is_some());
+        self.console.at = self.leader().or(running).unwrap_or(self.console.at);
+        let (client, opening) = self.client_on(self.console.at);
         self.act(opening);
-        self.write_as(client, value);
+        client
+    }
+
+    /// A client whose next request stays on this island. It is opened if there is none.
+    fn client_within(&mut self, mut island: Vec<NodeId>) -> ClientId {
+        let sim = self.sim();
+        let is_awake = |id: &NodeId| sim.node(*id).is_some() && !sim.is_paused(*id);
+        let fits = |view: &ClientView| {
+            let nodes = match view.node.filter(|_| view.attached) {
+                Some(node) => vec![node],
+                None => self.servers_of(view.id),
+            };
+            let can_write = !view.paused && !view.read_only && !sim.is_client_cut(view.id);
+            let is_within =
+                nodes.iter().all(|id| island.contains(id)) && nodes.iter().any(is_awake);
+            view.id.0 < WORKLOAD && can_write && is_within
+        };
+        if let Some(view) = sim.clients().filter(fits).last() {
+            return view.id;
+        }
+        island.sort_by_key(|id| (!is_awake(id), self.leader() != Some(*id)));
+        self.open_client_of(island)
+    }
+
+    /// Opens a client that knows only these nodes.
+    fn open_client_of(&mut self, servers: Vec<NodeId>) -> ClientId {
+        let client = self.unused_client();
+        self.act(vec![SimAction::OpenClientWith {
+            client,
+            servers,
+            timeout_ms: TIMEOUT_MS,
+            read_only: false,
+            repeat: false,
+        }]);
+        client
+    }
+
+    /// The nodes that a client tries to connect to.
+    fn servers_of(&self, client: ClientId) -> Vec<NodeId> {
+        match self.opening_of(client) {
+            Some(SimAction::OpenClientWith { servers, .. }) => servers.clone(),
+            _ => self.sim().nodes().collect(),
+        }
+    }
+
+    /// Whether a write has no way to this leader until something is repaired.
+    pub(crate) fn is_stuck(&self, write: &Write, leader: NodeId) -> bool {
+        if write.end.is_some() || write.holders.contains(&leader) {
+            return false;
+        }
+        let reached = reached_by(self.sim(), leader);
+        let nodes = write
+            .sent
+            .map_or_else(|| self.servers_of(write.client), |sent| vec![sent.node]);
+        !nodes.iter().any(|id| reached.contains(id))
     }
 
     fn write_as(&mut self, client: ClientId, value: Option<String>) {
@@ -138,20 +184,26 @@ impl Model {
         }
     }
 
-    /// Has the clients that still wait for a replaced leader give up, as they soon would anyway.
-    /// Otherwise their node passes the write on to the new leader once the network heals.
+    /// Has the clients of stuck writes give up. Otherwise these would reach the leader after the
+    /// repair, and replace what the majority has written meanwhile.
     pub(crate) fn giving_up(&self) -> Vec<SimAction> {
-        let node = |id: Option<NodeId>| self.sim().node(id?);
-        // By its log, because a node that campaigns in vain raises its own term.
-        let is_outdated = |id| {
-            node(id).map(|view| view.last().term) < node(self.leader()).map(|view| view.term())
+        let Some(leader) = self.working_leader() else {
+            return Vec::new();
         };
-        let views = self
-            .own_clients()
-            .filter_map(|guest| self.client_view(guest.id));
-        let stuck = views
-            .filter(|client| client.attached && client.pending > 0 && is_outdated(client.node));
-        stuck.map(|it| SimAction::DropClient(it.id)).collect()
+        let waits = |view: &ClientView| {
+            let mut own = self.run.writes().filter(|write| write.client == view.id);
+            !view.repeat
+                && own.any(|write| write.abandoned.is_none() && self.is_stuck(write, leader))
+        };
+        // Without a connection a client holds its write back, and only its end drops that.
+        let give_up = |view: ClientView| {
+            if view.attached {
+                SimAction::DropClient(view.id)
+            } else {
+                SimAction::KillClient(view.id)
+            }
+        };
+        self.sim().clients().filter(waits).map(give_up).collect()
     }
 
     /// Replaces the page's idle clients with one for each side, which knows only the nodes of that
@@ -164,18 +216,7 @@ impl Model {
         let idle = self.own_clients().filter(|guest| self.is_idle(guest.id));
         let idle: Vec<ClientId> = idle.map(|guest| guest.id).collect();
         self.act(idle.iter().copied().map(SimAction::CloseClient).collect());
-        let mut opened = Vec::new();
-        for side in sides {
-            let client = self.unused_client();
-            opened.push(client);
-            self.act(vec![SimAction::OpenClientWith {
-                client,
-                servers: side.clone(),
-                timeout_ms: TIMEOUT_MS,
-                read_only: false,
-                repeat: false,
-            }]);
-        }
+        let opened = Vec::from(sides.clone().map(|side| self.open_client_of(side)));
         for _ in 0..OPENING_EVENTS {
             let is_attached = |id: &ClientId| self.client_view(*id).is_some_and(|it| it.attached);
             let is_ready = opened.iter().all(is_attached) && !idle.iter().any(is_attached);

@@ -1,253 +1,155 @@
-//! Every task of the lessons, done as a visitor does it: by menus, keys and typed lines where hands can do it, and
-//! by the lesson's button elsewhere; quickly and slowly, and with time running or standing still.
+//! Recognises a task in what the student does by hand. That counts as pressing the lesson's button.
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::scenario::Progress;
-use otterkeeper_sim::scenario::format::describe;
+use otterkeeper_sim::scenario::Order;
+use otterkeeper_sim::sim::SimAction;
 
-use crate::clusters::lessons;
-use crate::i18n::Lang;
-use crate::state::{Client, Intervene, Learn, LessonProgress, Model, Phase, Travel, Ui};
-use crate::view_state::Selection;
+use super::{LessonProgress, Phase};
+use crate::state::clients::writes::value_of;
+use crate::state::{Action, Client, Intervene, Model, Travel};
 
-/// The length of a frame, and how long a visitor waits for the end of a step at most, in ms.
-const FRAME: f64 = 16.0;
-const TIMEOUT: f64 = 40_000.0;
+/// The word in a script's line for which the student may choose a node.
+pub(super) const FOLLOWER: &str = "follower";
 
-#[derive(Clone)]
-enum Act {
-    /// Lets time run.
-    Run,
-    /// Selects the node of this role, and uses its menu.
-    Node(&'static str, Intervene),
-    /// A button or a key that needs no selection.
-    All(Intervene),
-    /// Writes through the leader.
-    Write,
-    Types(&'static str),
-    /// Presses the lesson's button until the step is done.
-    Button,
-    /// Lets time run and watches until this holds.
-    Until(&'static str),
+/// The follower that the student has chosen for a line.
+#[derive(Clone, Copy)]
+pub(super) struct Choice {
+    /// The step, and the line's position in it.
+    pub(super) line: (usize, usize),
+    pub(super) node: NodeId,
 }
 
-use Act::{All, Button, Node, Run, Types, Until, Write};
+/// One way to start a task by hand.
+pub(crate) struct Way {
+    interventions: Vec<SimAction>,
+    choice: Option<Choice>,
+}
 
-/// What the task of a step asks for. Steps of clients are done by the button.
-fn task(step: &str) -> Vec<Act> {
-    let pause = |role| Node(role, Intervene::PauseOrResume);
-    let kill = |role| Node(role, Intervene::Kill);
-    let restart = Node("down", Intervene::Restart);
-    let isolate = |role| Node(role, Intervene::IsolateOrRejoin);
-    match step {
-        "roles silence" => vec![isolate("leader")],
-        "roles return" | "old-leader heal" | "cap join" | "cap merge" => {
-            vec![All(Intervene::HealAll)]
-        }
-        "majority write" => vec![Write],
-        "majority two" => vec![pause("follower"), pause("follower"), Write],
-        "majority three" => vec![pause("follower"), Write],
-        "majority release" => vec![pause("paused"), pause("paused"), pause("paused")],
-        "catching-up away" => [vec![kill("follower")], vec![Write; 3]].concat(),
-        "catching-up back" => vec![kill("leader"), Until("leader"), restart.clone(), restart],
-        "catching-up snapshot" => vec![
-            kill("follower"),
-            Write,
-            Write,
-            Until("seen 2 * is told version"),
-            Node("leader", Intervene::TakeSnapshot),
-            restart,
-        ],
-        "catching-up lost" => vec![Node("follower", Intervene::Wipe)],
-        "catching-up again" => vec![All(Intervene::AddAgain)],
-        "majority resend" => vec![
-            isolate("5"),
-            Write,
-            Until("seen * is told version"),
-            All(Intervene::HealAll),
-        ],
-        "votes predict" => vec![kill("leader")],
-        "votes recover" | "votes won" => vec![restart],
-        "votes behind" => vec![isolate("follower"), Write],
-        "votes refused" => vec![
-            kill("leader"),
-            All(Intervene::HealAll),
-            Node("behind", Intervene::Campaign),
-        ],
-        "old-leader alone" => vec![isolate("leader"), Write, Write],
-        "old-leader look" => vec![Types("get /otter")],
-        "old-leader fail-back" => vec![Node("1", Intervene::TransferLeadership)],
-        "split-vote tie" => vec![
-            Node("1", Intervene::Campaign),
-            Node("2", Intervene::Campaign),
-        ],
-        "split-vote four" => vec![kill("leader"), Until("leader"), kill("leader")],
-        _ => vec![Button],
+impl LessonProgress {
+    /// The lines of the screen's task that intervene, with their positions.
+    fn lines(&self) -> impl Iterator<Item = (usize, &str)> {
+        let positions = self.screen().actions.clone();
+        positions.filter_map(|position| match &self.current().actions[position] {
+            Order::Do(line) => Some((position, line.as_str())),
+            _ => None,
+        })
     }
 }
 
-fn node(model: &Model, role: &str) -> Option<NodeId> {
-    let sim = model.sim();
-    let leader = model.leader();
-    let up = |id: &NodeId| sim.node(*id).is_some();
-    let free = |id: &NodeId| up(id) && !sim.is_paused(*id) && !sim.is_isolated(*id);
-    let last = |id: &NodeId| sim.node(*id).map(|view| view.last().index);
-    let mut ids = sim.nodes();
-    match role {
-        "leader" => leader,
-        "follower" => ids.find(|id| Some(*id) != leader && free(id)),
-        "paused" => ids.find(|id| sim.is_paused(*id)),
-        "down" => ids.find(|id| !up(id)),
-        "behind" => ids.filter(up).min_by_key(last),
-        _ => role.parse().ok().map(NodeId),
+impl Model {
+    /// *Play* starts a task that only lets time pass.
+    pub(crate) fn is_task_of(&self, travel: &Travel) -> bool {
+        let plays = *travel == Travel::Play(true)
+            || *travel == Travel::TogglePlay && !self.playback.playing;
+        plays
+            && self
+                .ready_lesson()
+                .is_some_and(|progress| progress.lines().next().is_none())
     }
-}
 
-/// Lets frames pass.
-fn watch(model: &mut Model, ms: f64) {
-    (0..(ms / FRAME) as u32).for_each(|_| model.frame(FRAME));
-}
+    /// Whether *Write* would repeat a write that the task has just made for the student.
+    pub(crate) fn take_spare_write(&mut self) -> bool {
+        let progress = self.course.lesson.as_mut();
+        let progress = progress.filter(|one| one.spare_writes > 0 && one.phase() != Phase::Left);
+        progress
+            .map(|progress| progress.spare_writes -= 1)
+            .is_some()
+    }
 
-fn is_done(model: &Model, step: usize) -> bool {
-    model
-        .course
-        .lesson
-        .as_ref()
-        .is_some_and(|progress| progress.done[step])
-}
-
-/// `since` is the event at which the visitor began the step.
-fn act(model: &mut Model, act: Act, gap: f64, since: u64) {
-    match act {
-        Run => model.update(Travel::Play(true)),
-        Node(role, action) => {
-            let id = node(model, role);
-            model.update(Ui::Select(id.map(Selection::Node)));
-            watch(model, gap.min(300.0));
-            model.update(action);
+    /// What the student could do now to start the task.
+    pub(crate) fn ways_by_hand(&self) -> Vec<Way> {
+        let Some(progress) = self.ready_lesson() else {
+            return Vec::new();
+        };
+        let mut ways = Vec::new();
+        for (position, line) in progress.lines() {
+            ways.push(Way {
+                interventions: self.meant(line),
+                choice: None,
+            });
+            let others = self.spare_followers().filter(|_| line.ends_with(FOLLOWER));
+            ways.extend(others.map(|node| Way {
+                interventions: self.meant(&line.replace(FOLLOWER, &node.to_string())),
+                choice: Some(Choice {
+                    line: (progress.step, position),
+                    node,
+                }),
+            }));
         }
-        All(action) => model.update(action),
-        Write => model.update(Client::Write(None)),
-        Types(line) => model.update(Client::Command(line.into())),
-        Button => {
-            let is_open = |one: &LessonProgress| !one.is_step_done() && one.phase() != Phase::Lost;
-            let mut waited = 0.0;
-            while let Some(progress) = model.course.lesson.as_ref().filter(|one| is_open(one))
-                && waited < 3.0 * TIMEOUT
-            {
-                match progress.phase() {
-                    Phase::Done => model.update(Learn::Next),
-                    _ => model.update(Learn::Show),
-                }
-                watch(model, gap);
-                waited += gap;
+        ways
+    }
+
+    /// If an action has made these interventions in one of the ways, runs the task in its place.
+    pub(crate) fn follow_hand(&mut self, ways: &[Way], action: &Action, made: &[SimAction]) {
+        let Some(way) = ways.iter().find(|way| self.is_way(way, action, made)) else {
+            return;
+        };
+        let writes = ways
+            .iter()
+            .flat_map(|way| &way.interventions)
+            .filter(|one| is_write(one));
+        let spare_writes = writes
+            .count()
+            .saturating_sub(usize::from(made.iter().any(is_write)));
+        self.press_button(way.choice);
+        if let Some(progress) = &mut self.course.lesson {
+            progress.spare_writes = spare_writes;
+        }
+    }
+
+    fn ready_lesson(&self) -> Option<&LessonProgress> {
+        let progress = self.course.lesson.as_ref();
+        progress.filter(|progress| progress.phase() == Phase::Ready)
+    }
+
+    /// The healthy followers that no client of the script depends on.
+    fn spare_followers(&self) -> impl Iterator<Item = NodeId> {
+        let sim = self.sim();
+        sim.nodes().filter(|id| {
+            let is_healthy =
+                sim.node(*id).is_some() && !sim.is_paused(*id) && !sim.is_isolated(*id);
+            is_healthy
+                && sim.leader() != Some(*id)
+                && sim.clients().all(|view| view.node != Some(*id))
+        })
+    }
+
+    fn is_way(&self, way: &Way, action: &Action, made: &[SimAction]) -> bool {
+        let wanted = &way.interventions;
+        match (action, &wanted[..]) {
+            _ if made.is_empty() => false,
+            (Action::Client(Client::Write(None)), _) => wanted.iter().any(is_write),
+            (Action::Intervene(Intervene::Split | Intervene::SplitNetwork), _) => {
+                matches!(wanted.first(), Some(SimAction::Cut { .. }))
             }
-        }
-        Until(condition) => {
-            let mut wanted = Progress::new([condition]).expect("a condition");
-            // Time runs by itself once a task is done by hand, so the visitor may have seen it already.
-            let journal = model.run.journal();
-            let mut read = journal.partition_point(|event| event.number <= since);
-            for _ in 0..(TIMEOUT / FRAME) as u32 {
-                model.playback.playing = true;
-                model.frame(FRAME);
-                let journal = model.run.journal();
-                let new = &journal[read.min(journal.len())..];
-                new.iter().for_each(|event| wanted.count(event));
-                read = journal.len();
-                if wanted.is_done(model.sim()) {
-                    break;
-                }
+            (Action::Intervene(Intervene::Cut(links)), [SimAction::Isolate(node)]) => {
+                let is_own = |(from, to): &(NodeId, NodeId)| from == node || to == node;
+                links.iter().all(is_own) && self.islands().contains(&vec![*node])
             }
-        }
-    }
-}
-
-/// Does a step, and returns how long that took from the last act on.
-fn visit(model: &mut Model, key: &str, step: usize, (gap, is_early): (f64, bool)) -> Option<f64> {
-    let since = model.events();
-    if is_early {
-        act(model, Run, gap, since);
-    }
-    for one in task(key) {
-        act(model, one, gap, since);
-        watch(model, gap);
-    }
-    if !is_done(model, step) {
-        act(model, Run, gap, since);
-    }
-    let mut waited = 0.0;
-    while !is_done(model, step) && waited < TIMEOUT {
-        model.frame(FRAME);
-        waited += FRAME;
-    }
-    is_done(model, step).then_some(waited)
-}
-
-/// Does a step. If it can be done no more, the page says so, and the visitor takes more care the second time.
-fn succeed(model: &mut Model, key: &str, step: usize, pace: (f64, bool)) -> Option<f64> {
-    let waited = visit(model, key, step, pace);
-    if waited.is_none()
-        && model
-            .course
-            .lesson
-            .as_ref()
-            .is_some_and(|one| one.phase() == Phase::Lost)
-    {
-        model.update(Learn::Again);
-        return visit(model, key, step, (pace.0, false));
-    }
-    waited
-}
-
-/// The last events, for a task that fails.
-fn narration(model: &Model) -> String {
-    let journal = model.run.journal();
-    let last = &journal[journal.len().saturating_sub(40)..];
-    let lines = last.iter().filter_map(|event| describe(&event.what, false));
-    let phase = model.course.lesson.as_ref().map(LessonProgress::phase);
-    format!(
-        "{:?}\n    {}",
-        phase,
-        lines.collect::<Vec<_>>().join("\n    ")
-    )
-}
-
-#[test]
-fn every_task_can_be_done_by_hand_at_any_pace() {
-    let mut wrong = Vec::new();
-    let mut longest = (0.0, String::new());
-    let paces = [300.0, 1_000.0, 2_000.0, 4_000.0].map(|gap| [(gap, false), (gap, true)]);
-    for (lesson, pace) in lessons().into_iter().flat_map(|lesson| {
-        paces
-            .concat()
-            .into_iter()
-            .map(move |pace| (lesson.clone(), pace))
-    }) {
-        let mut model = Model::new(3, 1, Lang::En);
-        assert!(model.teach(&lesson.name, 0));
-        for (step, one) in lesson.steps.iter().enumerate() {
-            let key = format!("{} {}", lesson.name, one.name);
-            let text = format!("{key}, every {} ms, early: {}", pace.0, pace.1);
-            assert!(
-                !model.playback.playing,
-                "{text}: a step begins with time paused"
-            );
-            if !one.is_reading() {
-                match succeed(&mut model, &key, step, pace) {
-                    Some(waited) if longest.0 < waited => longest = (waited, text),
-                    Some(_) => {}
-                    None => wrong.push(format!("{text} {}", narration(&model))),
-                }
+            (Action::Intervene(Intervene::Cut(_)), _) => {
+                made.iter().all(|cut| wanted.contains(cut))
             }
-            model.update(Learn::Step(step + 1));
+            _ => made
+                .iter()
+                .any(|made| wanted.iter().any(|wanted| does(made, wanted))),
         }
     }
-    println!("the longest wait: {} ms, {}", longest.0, longest.1);
-    assert!(
-        wrong.is_empty(),
-        "{} fail:\n{}",
-        wrong.len(),
-        wrong.join("\n")
-    );
+}
+
+/// Whether an intervention of the student does what one of the script does. Any client will do.
+fn does(made: &SimAction, wanted: &SimAction) -> bool {
+    match (made, wanted) {
+        (SimAction::Rejoin(_) | SimAction::Heal { .. }, SimAction::HealAll) => true,
+        (SimAction::Client { request: own, .. }, SimAction::Client { request, .. }) => {
+            own == request || value_of(own).is_some() && value_of(own) == value_of(request)
+        }
+        (SimAction::Recipe { command: own, .. }, SimAction::Recipe { command, .. }) => {
+            own == command
+        }
+        _ => made == wanted,
+    }
+}
+
+fn is_write(action: &SimAction) -> bool {
+    matches!(action, SimAction::Client { request, .. } if value_of(request).is_some())
 }

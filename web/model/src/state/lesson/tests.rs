@@ -50,7 +50,8 @@ fn press_through(model: &mut Model, ms: f64, mut look: impl FnMut(&mut Model, f6
         assert!(!model.playback.playing, "time stops for the reader");
         look(model, waited);
         if progress(model).screen().name == BREAK {
-            return assert!(progress(model).done.iter().all(|done| *done));
+            let mut steps = 0..progress(model).screens.len();
+            return assert!(steps.all(|step| model.course.has_finished(step)));
         }
         model.update(Learn::Next);
     }
@@ -71,7 +72,7 @@ fn every_lesson_can_be_done_by_its_button() {
                 if speed > 0 && is_between && one.screen().has_task() {
                     model.playback.playing = true;
                     (0..60).for_each(|_| model.frame(ms));
-                    model.playback.playing = false;
+                    model.update(Learn::Return);
                 }
             });
             // Every event has a sentence in Korean, broken invariants included.
@@ -166,15 +167,31 @@ fn by_hand(model: &mut Model, node: Option<NodeId>, action: Intervene) {
 }
 
 #[test]
-fn the_button_does_only_what_hands_have_left() {
-    // The task is to freeze two followers and write. A third frozen node would stop the cluster.
-    let mut model = opened("majority", 3);
-    let follower = model.sim().nodes().filter(|id| Some(*id) != model.leader());
-    let follower = follower.max();
-    by_hand(&mut model, follower, Intervene::PauseOrResume);
-    assert_eq!(progress(&model).phase(), Phase::Ready);
-    model.update(Learn::Show);
+fn a_task_runs_on_the_follower_that_the_student_has_chosen() {
+    for node in [2, 3].map(NodeId) {
+        let mut model = opened("problem", 2);
+        by_hand(&mut model, Some(node), Intervene::PauseOrResume);
+        model.update(Client::Write(None));
+        finish(&mut model, 16.0);
+        for action in [Learn::Next, Learn::Again] {
+            model.update(action);
+            let is_behind = |id: &NodeId| model.held_by(*id).unwrap() == "kelp";
+            assert_eq!(
+                Vec::from_iter(model.sim().nodes().filter(is_behind)),
+                [node]
+            );
+        }
+    }
+}
+
+#[test]
+fn waking_a_client_by_hand_makes_its_late_write() {
+    let mut model = opened("lock", 4);
+    model.skip_to_screen("late", false);
+    let asleep = model.sim().clients().find(|view| view.paused).unwrap();
+    model.update(Client::PauseOrResume(asleep.id));
     finish(&mut model, 16.0);
+    assert!(model.storages()[0].value.starts_with("old"));
 }
 
 #[test]
@@ -189,31 +206,51 @@ fn time_runs_once_a_task_is_done_by_hand() {
 }
 
 #[test]
-fn isolating_and_writing_by_hand_counts_in_either_order_and_for_any_follower() {
-    let tasks = (1..=5)
-        .map(|node| ("votes", 2, node))
-        .chain([("majority", 7, 5)]);
-    for (name, step, node) in tasks {
-        for writes_first in [false, true] {
-            let mut model = opened(name, step);
-            let is_home = model.guests().iter().any(|it| it.home == NodeId(node));
-            if model.leader() == Some(NodeId(node)) || is_home && writes_first {
-                continue;
-            }
-            for writes in [writes_first, !writes_first] {
-                if writes {
-                    model.update(Client::Write(None));
-                } else {
-                    by_hand(&mut model, Some(NodeId(node)), Intervene::IsolateOrRejoin);
-                }
-            }
-            finish(&mut model, 100.0);
-            assert_ne!(
-                model.held_by(NodeId(node)),
-                model.held_by(model.leader().unwrap())
-            );
-        }
+fn a_lesson_without_its_text_plays_by_itself() {
+    for lesson in &lessons() {
+        let mut model = Model::new(3, 1, Lang::En);
+        model.course.plays_on = true;
+        model.teach(&lesson.name, 0);
+        model.update(Travel::Speed(1));
+        let last = lesson
+            .steps
+            .iter()
+            .rposition(|step| !step.is_reading())
+            .unwrap();
+        let mut frames = (0..2_000).map(|_| {
+            model.frame(100.0);
+            model.course.has_finished(last)
+        });
+        assert!(frames.any(|is_finished| is_finished), "{}", lesson.name);
     }
+}
+
+#[test]
+fn the_sandbox_offers_what_an_exercise_needs() {
+    for lesson in &lessons() {
+        let mut model = opened(&lesson.name, lesson.steps.len());
+        model.update(Learn::Leave);
+        let is_recipe = ["queue", "configuration", "membership", "lock"].contains(&&*lesson.name);
+        assert_eq!(
+            model.scene().map(|scene| scene.name()),
+            is_recipe.then_some(&*lesson.name)
+        );
+        assert!(model.origin.note.unwrap().starts_with("Try to break it."));
+    }
+}
+
+#[test]
+fn progress_from_two_tabs_adds_up() {
+    let mut course = Course::default();
+    for (key, value) in [
+        ("lesson-cap", 1),
+        ("lesson-cap", 4),
+        ("challenge-crown", 3),
+        ("challenge-crown", 5),
+    ] {
+        course.record(key.into(), value);
+    }
+    assert_eq!(Vec::from_iter(course.finished.into_values()), [3, 5]);
 }
 
 #[test]
@@ -232,15 +269,17 @@ fn a_printed_lesson_says_what_its_screens_say() {
 }
 
 #[test]
-fn a_task_that_cannot_succeed_says_so_and_can_be_replayed() {
+fn another_action_leaves_the_lesson_at_once_and_there_is_a_way_back() {
     let mut model = opened("roles", 6);
+    let before = model.digest();
     let follower = model.sim().nodes().find(|id| Some(*id) != model.leader());
     by_hand(&mut model, follower, Intervene::Kill);
-    model.update(Learn::Show);
-    model.update(Travel::Speed(6));
-    (0..100).for_each(|_| model.frame(100.0));
-    assert_eq!(progress(&model).phase(), Phase::Lost);
-    model.update(Learn::Again);
+    assert_eq!(
+        (progress(&model).phase(), model.playback.playing),
+        (Phase::Left, true)
+    );
+    model.update(Learn::Return);
+    assert_eq!(model.digest(), before);
     model.update(Learn::Show);
     finish(&mut model, 16.0);
 }
@@ -254,15 +293,12 @@ fn is_english(text: &str) -> bool {
 }
 
 #[test]
-fn a_step_in_the_middle_finds_the_steps_before_it_done() {
+fn a_link_to_a_step_does_not_finish_the_steps_before_it() {
     for lesson in lessons() {
         for step in 1..lesson.steps.len() {
-            let mut model = Model::new(3, 1, Lang::En);
-            model.teach(&lesson.name, step);
-            let progress = model.course.lesson.as_ref().expect("a lesson is under way");
-            let is_reading = lesson.steps[step].is_reading();
-            assert_eq!(progress.done[step], is_reading, "{} {step}", lesson.name);
-            assert!(progress.done[..step].iter().all(|done| *done));
+            let course = opened(&lesson.name, step).course;
+            assert_eq!(course.has_finished(step), lesson.steps[step].is_reading());
+            assert!((0..step).all(|earlier| !course.has_finished(earlier)));
         }
     }
 }

@@ -25,7 +25,7 @@ pub(crate) enum MoveKind {
 }
 
 impl MoveKind {
-    fn of(action: &SimAction) -> Self {
+    pub(crate) fn of(action: &SimAction) -> Self {
         match *action {
             SimAction::Kill(node)
             | SimAction::Unplug(node)
@@ -51,6 +51,8 @@ pub(crate) struct LastMove {
     /// How many events came before it.
     pub(crate) event: u64,
     pub(crate) time: Time,
+    /// How many events came before its clients connected or gave up.
+    pub(crate) start: u64,
     pub(crate) before: Sim,
     pub(crate) after: Sim,
     /// The branch, and how many interventions it had with this move.
@@ -84,6 +86,7 @@ impl Model {
                 actions: press.iter().map(|one| one.intervention.clone()).collect(),
                 last: last.intervention.clone(),
                 event: first.event,
+                start: done[press_start(done)].event,
                 time: first.time,
                 before,
                 after,
@@ -100,6 +103,30 @@ pub(crate) fn write_of(action: &SimAction) -> Option<(ClientId, String)> {
         return None;
     };
     Some((*client, command::show(Some(value_of(request)?))))
+}
+
+/// The position of the first intervention that the last press has made, with what it has had
+/// clients do beforehand.
+pub(crate) fn press_start(done: &[TimedAction]) -> usize {
+    let Some((kind, press @ [first, ..])) = last_press(done) else {
+        return 0;
+    };
+    let prepares = |one: &&TimedAction| {
+        let is_simultaneous = one.time == first.time;
+        match (kind, &one.intervention) {
+            (MoveKind::Split, SimAction::OpenClientWith { .. } | SimAction::CloseClient(_)) => true,
+            (MoveKind::Repair, SimAction::DropClient(_) | SimAction::KillClient(_)) => {
+                is_simultaneous
+            }
+            (_, SimAction::OpenClient { .. } | SimAction::OpenClientWith { .. }) => {
+                is_simultaneous && matches!(first.intervention, SimAction::Client { .. })
+            }
+            (MoveKind::Write, SimAction::Client { .. }) => is_simultaneous,
+            _ => false,
+        }
+    };
+    let earlier = &done[..done.len() - press.len()];
+    earlier.len() - earlier.iter().rev().take_while(prepares).count()
 }
 
 /// The last interventions that belong together. While time is paused, several presses share one

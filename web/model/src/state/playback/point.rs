@@ -1,7 +1,8 @@
 //! The moments at which time stops by itself: two leaders, and the point of a scene.
 
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{SimAction, TimedAction};
+use otterkeeper_sim::recipe::RecipeKind;
+use otterkeeper_sim::sim::{ClientView, SimAction, TimedAction};
 
 use crate::state::observed::last_move::MoveKind;
 use crate::state::observed::majority::reached_by;
@@ -25,7 +26,7 @@ impl Model {
     }
 
     pub(crate) fn stop_at_point(&mut self) {
-        if self.playback.stops_at_point && self.is_at_point() {
+        if self.playback.stops_at_point && !self.is_announcing() && self.is_at_point() {
             self.playback.stops_at_point = false;
             self.playback.hold();
         }
@@ -50,10 +51,25 @@ impl Model {
 
     fn is_at_point(&self) -> bool {
         if self.scene().is_some() && self.shows_tree() {
-            self.has_made_point()
+            self.has_made_point() && !self.has_outdated_list()
         } else {
             self.is_climax()
         }
+    }
+
+    /// Whether a client that keeps the list of a group is about to learn of a change.
+    pub(crate) fn has_outdated_list(&self) -> bool {
+        let (cluster, tree) = (self.cluster(), self.newest_tree());
+        let hears =
+            |view: &ClientView| view.attached && !view.paused && !self.is_client_cut(view.id);
+        let mut recipes = cluster
+            .clients()
+            .filter(hears)
+            .flat_map(|view| cluster.recipes(view.id));
+        recipes.any(|recipe| {
+            let members = tree.map(|tree| tree.children(recipe.path).count());
+            recipe.kind == RecipeKind::Group && members != Some(recipe.group.len())
+        })
     }
 
     /// Whether there are two leaders, and the picture will not get better: the new one has

@@ -40,10 +40,16 @@ impl Reading {
 }
 
 impl Model {
+    /// Whether the headline sets the pace.
+    pub(super) fn is_read(&self) -> bool {
+        let has_lines = self.is_simulated() && !self.shows_tree() || self.scene().is_some();
+        has_lines && !self.playback.is_fixed && !self.ui.more && !self.course.learning
+    }
+
     /// Notices new lines, and plans their time. `us` of wall time have passed since the last call.
     pub(crate) fn leave_time_to_read(&mut self, us: f64) {
-        let has_lines = self.is_simulated() && !self.shows_tree() || self.scene().is_some();
-        if self.playback.is_fixed || self.ui.more || self.course.learning || !has_lines {
+        self.collect_news();
+        if !self.is_read() {
             self.playback.reading = Reading::default();
             return;
         }
@@ -63,8 +69,7 @@ impl Model {
             if old.lines[line] == *lines[line] {
                 return old.left_us[line];
             }
-            // One more word's time lets the eye find the new line.
-            (1 + count_words(lines[line]) + count_words(extras[line])) as f64 * WORD_US
+            time_to_read(lines[line], extras[line])
         });
         let (span, ends) = self.lasts(&narration);
         self.playback.reading = Reading {
@@ -117,6 +122,8 @@ impl Model {
     }
 }
 
-fn count_words(line: &str) -> usize {
-    line.split_whitespace().count()
+/// In microseconds. One more word's time lets the eye find the new line.
+pub(super) fn time_to_read(line: &str, extra: &str) -> f64 {
+    let words = line.split_whitespace().chain(extra.split_whitespace());
+    (words.count() + 1) as f64 * WORD_US
 }

@@ -35,7 +35,8 @@ impl Model {
         self.reset(run);
         self.playback.start();
         self.playback.hold();
-        self.stage.is_tree = shared.view_state.is_tree;
+        // A file does not name its stage.
+        self.stage.is_tree = shared.view_state.is_tree || self.scene().is_some();
         self.replay = Some(shared);
         self.changed();
     }

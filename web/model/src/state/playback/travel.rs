@@ -6,7 +6,7 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{ClientEvent, Packet, Sim, SimEvent, TimedAction};
 
 use crate::message::kind::kind_key;
-
+use crate::state::observed::last_move::press_start;
 use crate::state::{Model, Notice, Run, Travel, Until, client_event, weight};
 use crate::view_state::Selection;
 
@@ -54,6 +54,7 @@ impl Model {
             Travel::Pace(pace) => self.playback.pace = pace.clamp(-1, 1),
             Travel::StepForward => {
                 self.playback.playing = false;
+                self.playback.leave_moment();
                 self.run.step();
             }
             Travel::StepBack => {
@@ -106,6 +107,7 @@ impl Model {
     /// Changes the moment, and forgets all that belongs to the old one.
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
+        self.ui.close_passing_notice();
         self.skip_setup();
         self.await_point();
         self.playback.leave_moment();
@@ -144,6 +146,7 @@ impl Model {
 
     fn wait_for(&mut self, until: Until) -> bool {
         self.playback.playing = false;
+        self.playback.leave_moment();
         let end = self.run.now() + ORDER_SPAN;
         let mut budget = ORDER_EVENTS;
         // The states before and after are compared, so that the answer does not depend on how this moment was
@@ -204,6 +207,7 @@ impl Model {
     /// Goes to the next or the previous important event. If none is known ahead, runs until one happens.
     fn turn(&mut self, forward: bool) {
         self.playback.playing = false;
+        self.playback.leave_moment();
         let now = self.events();
         let mut turns = self.run.current().journal.iter();
         let found = match forward {
@@ -236,7 +240,15 @@ impl Model {
             .presses
             .iter()
             .rfind(|press| done.ends_with(press));
-        let count = press.map_or(1, Vec::len);
+        // A link does not say which of its interventions one press has made.
+        let is_of_link = Some(done.len()) <= self.origin.opened_with;
+        let unrecorded = if is_of_link {
+            done.len()
+                .saturating_sub(press_start(done).max(self.setup_len()))
+        } else {
+            1
+        };
+        let count = press.map_or(unrecorded, Vec::len);
         if let Some(first) = done.len().checked_sub(count).filter(|_| self.is_touched()) {
             self.undo.undone.push(done[first..].to_vec());
             self.playback.hold();

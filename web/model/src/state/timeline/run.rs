@@ -13,6 +13,7 @@ use otterkeeper_sim::sim::{
 };
 
 use super::message_trace::{INHERITED, MessageTrace, TRACES};
+use super::writes::{Write, WriteLog};
 use crate::clusters;
 use crate::state::{client_event, is_in_journal};
 
@@ -66,6 +67,7 @@ pub struct Branch {
     pub journal: Vec<Rc<SimEvent>>,
     /// The messages that have ended, in the order of their ends.
     pub(crate) traces: Vec<MessageTrace>,
+    writes: WriteLog,
     pub(crate) checkpoints: Vec<Checkpoint>,
     /// The visitor's name for it.
     pub name: Option<String>,
@@ -145,6 +147,7 @@ impl Run {
             end: Span(0),
             journal: Vec::new(),
             traces: Vec::new(),
+            writes: WriteLog::default(),
             checkpoints: vec![first],
             name: None,
             deleted: false,
@@ -245,6 +248,11 @@ impl Run {
         &all[..all.partition_point(|trace| trace.event <= events)]
     }
 
+    /// The writes to the otters' znode as they are at the present moment, the oldest first.
+    pub(crate) fn writes(&self) -> impl DoubleEndedIterator<Item = &Write> + Clone {
+        self.current().writes.at(self.sim.events())
+    }
+
     /// Messages that were lost since the last call.
     pub fn take_lost(&mut self) -> Vec<SimEvent> {
         core::mem::take(&mut self.lost)
@@ -316,6 +324,15 @@ impl Run {
         let ran = step(&mut self.sim, interventions, &mut self.done);
         self.collect();
         ran
+    }
+
+    /// Runs one event, or else on to `end` if that comes first.
+    pub(crate) fn step_until(&mut self, end: Span) {
+        if self.has_event_by(end) {
+            self.step();
+        } else {
+            self.advance(end, 1);
+        }
     }
 
     /// Lets the caller play ahead without leaving a trace, by way of `restore_saved`.
@@ -426,6 +443,7 @@ impl Run {
             end: self.now(),
             journal: self.journal().to_vec(),
             traces: traces[traces.len().saturating_sub(INHERITED)..].to_vec(),
+            writes: parent.writes.until(events),
             checkpoints: parent.checkpoints.iter().filter(shared).cloned().collect(),
             name: None,
             deleted: false,
@@ -457,7 +475,10 @@ impl Run {
         let mut left = max;
         while left > 0 {
             // Checkpoints lie at multiples of the gap, because gaps of one length merge best.
-            let slice = left.min(GAP_EVENTS - self.sim.events() % GAP_EVENTS);
+            let mut slice = left.min(GAP_EVENTS - self.sim.events() % GAP_EVENTS);
+            if self.current().writes.has_open() {
+                slice = 1;
+            }
             let ran = self.sim.run_until(until, slice);
             left -= ran.min(left);
             self.collect();
@@ -474,7 +495,12 @@ impl Run {
         let events = self.sim.events();
         let now = self.now();
         let branch = &mut self.branches[self.branch];
-        for event in self.sim.take_events() {
+        let taken = self.sim.take_events();
+        if events > branch.end_event {
+            let known = taken.partition_point(|event| event.number <= branch.end_event);
+            branch.writes.observe(&self.sim, &taken[known..]);
+        }
+        for event in taken {
             if matches!(event.what, EventDetail::Lost { .. }) && self.lost.len() < LOST {
                 self.lost.push(event.clone());
             }

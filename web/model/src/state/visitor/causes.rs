@@ -91,8 +91,9 @@ impl Truth<'_> {
         } else if says("its log is behind") {
             self.was_refused(node, |why| matches!(why, VoteRefusal::LogBehind { .. }))
         } else if says("won the election") || says("took over") {
-            let mut since = self.roles(node, self.move_began());
-            leader == Some(node) && since.any(|role| role.2 == RoleReason::Won)
+            let mut since = self.roles(node, self.news_began());
+            (leader == Some(node) || self.model.announcement().is_some())
+                && since.any(|role| role.2 == RoleReason::Won)
         } else if says("leads, and reaches") {
             leader == Some(node) && numbers[1..] == [self.reach(node) as u64, all]
         } else if says("already leads") {
@@ -102,6 +103,8 @@ impl Truth<'_> {
             last.is_some_and(|action| {
                 intervention_text(words, action).starts_with(claim_text.trim_end())
             })
+        } else if says("to change the membership") {
+            matches!(last, Some(SimAction::Members { node: asked, .. }) if *asked == node)
         } else if says("was asked to hand over") {
             last == Some(&SimAction::Transfer {
                 from: node,
@@ -120,6 +123,15 @@ impl Truth<'_> {
         let time = self.sim.actions().last().map(|one| one.time);
         let first = self.sim.actions().find(|one| Some(one.time) == time);
         first.map_or(0, |one| one.event)
+    }
+
+    /// The same, but an announcement may have waited in the queue since an earlier move.
+    fn news_began(&self) -> u64 {
+        if self.model.announcement().is_some() {
+            0
+        } else {
+            self.move_began()
+        }
     }
 
     /// The Raft notes of all nodes after this event.
@@ -144,7 +156,7 @@ impl Truth<'_> {
     /// Whether a leader became a follower for this reason, and did so since the last move.
     fn stepped_down(&self, id: NodeId, why: RoleReason) -> bool {
         let roles = Vec::from_iter(self.roles(id, 0));
-        let old = roles.len() - self.roles(id, self.move_began()).count();
+        let old = roles.len() - self.roles(id, self.news_began()).count();
         let mut changes = roles.windows(2).skip(old.saturating_sub(1));
         changes.any(|pair| pair[0].0 == Role::Leader && pair[1].2 == why)
     }
@@ -220,7 +232,7 @@ impl Truth<'_> {
 }
 
 /// The words for what a visitor can do to a node.
-fn actions(node: NodeId) -> [(&'static str, SimAction); 12] {
+fn actions(node: NodeId) -> [(&'static str, SimAction); 13] {
     [
         ("was killed", SimAction::Kill(node)),
         ("was unplugged", SimAction::Unplug(node)),
@@ -233,6 +245,7 @@ fn actions(node: NodeId) -> [(&'static str, SimAction); 12] {
         ("take a snapshot", SimAction::TakeSnapshot(node)),
         ("disk was stalled", SimAction::FreezeDisk(node)),
         ("disk is working again", SimAction::ThawDisk(node)),
+        ("disk was wiped", SimAction::Wipe(node)),
         ("All links were healed", SimAction::HealAll),
     ]
 }
@@ -250,8 +263,9 @@ const fn is_repair(action: &SimAction) -> bool {
 
 /// Whether the headline is about these interventions, which one press has just made.
 pub(super) fn is_answered(model: &Model, press: &[SimAction]) -> bool {
-    let headline = model.headline();
-    let lines = format!("{} {}", headline.text, headline.detail);
+    // Time waits while earlier events are announced, so this is what the visitor reads next.
+    let headline = model.narration();
+    let lines = format!("{} {} {}", headline.text, headline.detail, headline.extra);
     let says = |any: &[&str]| any.iter().any(|words| lines.contains(words));
     let names = BTreeSet::from_iter(numbers(&headline.text));
     let is_cut =
@@ -266,6 +280,7 @@ pub(super) fn is_answered(model: &Model, press: &[SimAction]) -> bool {
             " back",
             "healed",
             "restarted",
+            "running again",
             "woken",
             "reconnected",
             "whole",

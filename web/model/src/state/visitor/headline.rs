@@ -1,17 +1,19 @@
 //! Reads the headline as a visitor does, in English, and checks what each sentence says.
 
+use std::collections::BTreeSet;
+
 use otterkeeper_sim::base::id::{LogId, NodeId};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::config::Flaw;
 use otterkeeper_sim::raft::note::{Note, Role};
-use otterkeeper_sim::sim::{CallEnd, Sim, SimAction};
+use otterkeeper_sim::sim::{Call, CallEnd, EventDetail, Sim, SimAction};
 
 use super::truth::{Truth, numbers};
 use crate::state::clients::writes::value_of;
 use crate::state::together;
 
 /// Sentences that only invite, or that explain Raft in general.
-const GENERAL: [&str; 25] = [
+const GENERAL: [&str; 26] = [
     "Its session",
     "ZooKeeper replacement",
     "Who will",
@@ -34,8 +36,9 @@ const GENERAL: [&str; 25] = [
     "New random timeouts",
     "The others notice only",
     "keep the value",
+    "It has forgotten its log",
     "Its connection ended",
-    "request has only now",
+    "Writes count in the order",
     "It commits the entry once",
 ];
 
@@ -79,14 +82,6 @@ impl Truth<'_> {
             );
         }
         self.check_count();
-        let is_calm = ["whole again", "is back", "are back"]
-            .iter()
-            .any(|it| headline.text.contains(it));
-        self.check(
-            !is_calm || self.late_write().is_none(),
-            "a retry goes unannounced",
-            &headline.text,
-        );
     }
 
     /// The count beside the buttons is that of the leader, if there is one that can commit.
@@ -146,6 +141,18 @@ impl Truth<'_> {
             works && !self.holds("leaders 1") && !self.holds("leaders 2") && !cheats
         } else if says("still thinks") {
             !leads && has_role(node, Role::Leader)
+        } else if says("went down") {
+            let mut journal = self.model.run.journal().iter();
+            journal.any(
+                |event| matches!(event.what, EventDetail::Died { node: dead, .. } if dead == node),
+            )
+        } else if says("ended its leadership") {
+            let mut notes = self.notes(0);
+            notes.any(|(_, note)| matches!(note, Note::Role { role: Role::Leader, term: led, .. } if led.0 == term))
+        } else if says("are running again") {
+            numbers
+                .iter()
+                .all(|id| sim.node(NodeId(*id)).is_some() && !sim.is_paused(NodeId(*id)))
         } else if says("is down") {
             sim.node(node).is_none() && !is_led
         } else if says("No leader yet") {
@@ -189,11 +196,12 @@ impl Truth<'_> {
                     .id,
             )
         };
-        let call = self
-            .writes()
-            .filter(|write| write.1 == value)
-            .max_by_key(|write| write.0.invoked);
-        let end = call.and_then(|(call, _)| call.end.as_ref());
+        // The words repeat, so a sentence has to hold for one of the writes of its value.
+        let own = self.writes().filter(|write| write.1 == value);
+        let mut ends = own.filter_map(|(call, _)| call.end.as_ref());
+        let nodes = sim.nodes().filter(|_| !named.is_empty());
+        let copies = nodes.flat_map(|node| self.entries_with(node, named));
+        let ids = Vec::from_iter(copies.map(|entry| entry.id));
         let is_move = sim.actions().any(|one| {
             let SimAction::Client { request, .. } = &one.intervention else {
                 return false;
@@ -208,36 +216,65 @@ impl Truth<'_> {
         } else if says("to its log") {
             let leader = sim.node(NodeId(numbers[0]));
             is_move && entry(value).map(|id| id.index) > leader.map(|view| view.commit())
-        } else if says("\u{201d} is committed") {
-            is_move && (zxid(end).is_some() || entry(value).is_some_and(|id| self.is_committed(id)))
+        } else if says("is committed") {
+            !self.commits(value).is_empty()
+        } else if says("It replaces") {
+            self.commits(value).first() < self.commits(named).last()
+        } else if says("its entry survived") {
+            let is_unanswered = |call: &Call| matches!(call.end, Some(CallEnd::Unknown { .. }));
+            self.writes()
+                .any(|(call, own)| own == named && is_unanswered(call))
+        } else if says("The value is") {
+            sim.nodes()
+                .any(|id| self.holds(&format!("value {id} /otter {value}")))
         } else if says("confirmed it") {
-            numbers == [all / 2 + 1, all]
-                && entry(named).is_none_or(|id| self.copies(id) >= numbers[0])
+            let is_stored = |id: &LogId| self.copies(*id) >= numbers[0];
+            numbers == [all / 2 + 1, all] && (ids.is_empty() || ids.iter().any(is_stored))
         } else if says("Stored on") {
-            let id = entry(named);
-            id.is_some()
-                && numbers.iter().all(|node| self.stores(NodeId(*node), id))
-                && sim.nodes().filter(|node| self.stores(*node, id)).count() == numbers.len()
-        } else if says("is stuck") {
-            is_move && sim.clients().any(|view| view.pending > 0)
+            ids.iter().any(|id| {
+                let holders = sim.nodes().filter(|node| self.stores(*node, Some(*id)));
+                holders.map(|node| node.0).eq(numbers.iter().copied())
+            })
+        } else if says(" stuck: ") {
+            let mut values = claim_text
+                .split(['\u{201c}', '\u{201d}'])
+                .skip(1)
+                .step_by(2);
+            values.all(|value| self.is_uncommitted(value))
+                && sim.leader().is_some_and(|id| self.reach(id) < all as usize)
         } else if says("was rejected") {
-            matches!(end, Some(CallEnd::Returned { reply, .. }) if reply.result.is_err())
+            ends.any(|end| matches!(end, CallEnd::Returned { reply, .. } if reply.result.is_err()))
         } else if says("got no reply") {
-            matches!(end, Some(CallEnd::Unknown { .. }))
+            ends.any(|end| matches!(end, CallEnd::Unknown { .. }))
         } else if says("was discarded") {
-            let mut notes = self.notes(self.move_began());
-            notes.any(|(_, note)| matches!(note, Note::Truncated { .. }))
-                && self
-                    .writes()
-                    .any(|(call, own)| own == value && zxid(call.end.as_ref()).is_none())
-        } else if says("as a new write") {
-            entry(value).is_some()
-        } else if says("The minority did not win") {
-            let mut earlier = self.model.run.before(self.move_began() + 1).into_iter();
-            earlier.any(|sim| sim.leader().is_some())
+            self.is_uncommitted(value)
         } else {
             return None;
         })
+    }
+
+    /// The indexes at which a value was committed, in order.
+    fn commits(&self, value: &str) -> Vec<u64> {
+        let entries = self
+            .sim
+            .nodes()
+            .flat_map(|node| self.entries_with(node, value));
+        let committed = entries
+            .map(|entry| entry.id)
+            .filter(|id| self.is_committed(*id));
+        let own = self.writes().filter(|write| write.1 == value);
+        let confirmed = own.filter_map(|(call, _)| zxid(call.end.as_ref()));
+        let indexes = BTreeSet::from_iter(committed.map(|id| id.index.0).chain(confirmed));
+        indexes.into_iter().collect()
+    }
+
+    /// Whether a value was written more often than its client was told that it succeeded.
+    fn is_uncommitted(&self, value: &str) -> bool {
+        let made = self.sim.actions().filter(|one| {
+            matches!(&one.intervention, SimAction::Client { request, .. } if value_of(request) == Some(value.as_bytes()))
+        });
+        let own = self.writes().filter(|write| write.1 == value);
+        made.count() > own.filter_map(|(call, _)| zxid(call.end.as_ref())).count()
     }
 
     fn stores(&self, node: NodeId, id: Option<LogId>) -> bool {
@@ -293,19 +330,31 @@ impl Truth<'_> {
         self.campaigned(node, term) && first.is_none_or(|id| id == node)
     }
 
-    /// Whether the leader has had so many votes, of so many voters, in this term.
+    /// Whether these voters, a majority, have voted for one of them, who then won.
     fn has_won(&self, numbers: &[u64]) -> bool {
-        let (&[votes, all, term, ..], Some(leader)) = (numbers, self.sim.leader()) else {
+        let [need, all, voters @ ..] = numbers else {
             return false;
         };
-        let stored = self.sim.nodes().filter_map(|id| self.sim.disk(id));
-        // A voter that has moved on to a later term no longer tells.
-        let given = stored.filter(|it| {
-            it.vote.term.0 > term || it.vote.term.0 == term && it.vote.voted_for == Some(leader)
+        let is_for = |voter: u64, winner: NodeId, won| {
+            let mut notes = self.notes(0).filter(|(node, _)| node.0 == voter);
+            notes.any(|(_, note)| {
+                matches!(*note, Note::Voted { candidate, term, pre: false, refused: None, .. } if (candidate, term) == (winner, won))
+            })
+        };
+        let mut notes = self.notes(0);
+        let is_elected = notes.any(|(node, note)| match *note {
+            Note::Role {
+                role: Role::Leader,
+                term,
+                ..
+            } => voters
+                .iter()
+                .all(|voter| *voter == node.0 || is_for(*voter, node, term)),
+            _ => false,
         });
-        self.sim.node(leader).is_some_and(|it| it.term().0 == term)
-            && (votes, all) == (all / 2 + 1, self.sim.nodes().count() as u64)
-            && given.count() as u64 >= votes
+        is_elected
+            && (*need, *all) == (all / 2 + 1, self.model.voters().len() as u64)
+            && voters.len() as u64 >= *need
     }
 
     fn last_confirmed(&self) -> Option<&str> {
@@ -313,27 +362,6 @@ impl Truth<'_> {
             .writes()
             .filter_map(|(call, value)| Some((zxid(call.end.as_ref())?, value)));
         confirmed.max().map(|(_, value)| value)
-    }
-
-    /// The leader's value, if it has just replaced one that was confirmed during a split, although
-    /// it was sent before that confirmation. A visitor would conclude that the minority has won.
-    fn late_write(&self) -> Option<&str> {
-        let healed = self
-            .sim
-            .actions()
-            .last()
-            .filter(|it| it.intervention == SimAction::HealAll)?;
-        let held = self
-            .writes()
-            .filter(|(_, it)| self.holds(&format!("value leader /otter {it}")));
-        let (call, value) = held.max_by_key(|(call, _)| call.invoked)?;
-        let was_overtaken = self.writes().any(|(other, _)| {
-            matches!(other.end, Some(CallEnd::Returned { time, .. }) if time <= healed.time)
-                && other.invoked >= call.invoked
-                && other.node != call.node
-        });
-        let entry = self.entry_with(self.sim.leader()?, value)?;
-        (was_overtaken && entry.stamp > healed.time).then_some(value)
     }
 }
 

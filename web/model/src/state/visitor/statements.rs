@@ -12,12 +12,12 @@ use crate::screens::BREAK;
 use crate::state::{Cell, Learn, LessonProgress, Model, Phase, Travel};
 use crate::wording::client_name;
 
-fn progress(model: &Model) -> &LessonProgress {
+pub(super) fn progress(model: &Model) -> &LessonProgress {
     model.course.lesson.as_ref().unwrap()
 }
 
 /// All that the stage and the logs show, one fact in each line.
-fn picture(model: &Model) -> Vec<String> {
+pub(super) fn picture(model: &Model) -> Vec<String> {
     let mut facts = Vec::new();
     facts.extend(
         model
@@ -89,7 +89,7 @@ fn picture(model: &Model) -> Vec<String> {
 }
 
 /// `since` is the event at which the latest task began.
-fn is_true(model: &Model, statement: &str, since: u64) -> bool {
+pub(super) fn is_true(model: &Model, statement: &str, since: u64) -> bool {
     if let Some(opposite) = statement.strip_prefix("not ") {
         return !is_true(model, opposite, since);
     }
@@ -131,13 +131,18 @@ fn linked(model: &Model) -> Model {
     reader
 }
 
+/// The statements of each text, by its key.
+pub(super) fn statements() -> BTreeMap<&'static str, &'static str> {
+    let lines = include_str!("statements.txt").lines();
+    lines
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(|line| line.split_once(": "))
+        .collect()
+}
+
 #[test]
 fn every_screen_states_what_is_so_and_shows_it() {
-    let lines = include_str!("statements.txt").lines();
-    let mut left: BTreeMap<&str, &str> = lines
-        .filter(|it| !it.starts_with('#'))
-        .filter_map(|it| it.split_once(": "))
-        .collect();
+    let mut left = statements();
     let mut findings = Findings::default();
     for lesson in &lessons() {
         let (mut model, mut since) = (Model::new(3, 1, Lang::En), 0);

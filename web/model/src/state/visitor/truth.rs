@@ -117,9 +117,15 @@ impl<'a> Truth<'a> {
 
     /// The newest entry in a node's log that has this value in its bytes.
     pub(super) fn entry_with(&self, node: NodeId, value: &str) -> Option<&Entry> {
-        let log = self.revived.node(node)?;
-        let mut entries = (1..=log.last().index.0).filter_map(|index| log.entry(Index(index)));
-        entries.rfind(|entry| carries(entry, value))
+        self.entries_with(node, value).pop()
+    }
+
+    pub(super) fn entries_with(&self, node: NodeId, value: &str) -> Vec<&Entry> {
+        let log = self.revived.node(node).into_iter();
+        let entries = log.flat_map(|log| {
+            (1..=log.last().index.0).filter_map(move |index| log.entry(Index(index)))
+        });
+        entries.filter(|entry| carries(entry, value)).collect()
     }
 
     /// The calls that write the otters' znode, with their values.
@@ -274,9 +280,8 @@ impl<'a> Truth<'a> {
                 shown,
             );
             if report.detail == "committed anyway" {
-                let is_true = self
-                    .entry_with(guest.home, value)
-                    .is_some_and(|it| self.is_committed(it.id));
+                let mut entries = self.sim.nodes().flat_map(|id| self.entries_with(id, value));
+                let is_true = entries.any(|entry| self.is_committed(entry.id));
                 self.check(is_true, "a card's write is not committed", shown);
             }
             if let Some(count) = numbers(&report.detail).first() {

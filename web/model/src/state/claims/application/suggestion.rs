@@ -81,7 +81,7 @@ impl Model {
             }
             SimAction::KillClient(id) | SimAction::PauseClient(id) | SimAction::CutClient(id) => {
                 if held(id, &INHERITED) {
-                    !has_happened(&POINTS)
+                    !has_happened(&POINTS) || self.has_outdated_list()
                 } else {
                     held(id, &[RecipeKind::Lock]) && !has_happened(&["app-locked"])
                 }

@@ -37,13 +37,7 @@ impl Model {
         if let Some(failure) = first.and_then(|(id, ..)| self.failed_campaign(id, since)) {
             return Some(Narration::new(text, failure));
         }
-        let mut ends = deaf.iter().filter_map(|id| self.step_down_of(*id));
-        let end = ends.find(|end| end.event > since);
-        let step = match end.and_then(|end| Some((self.step_down_text(end)?, end.node))) {
-            Some((text, id)) => Narration::new(text, self.reach_of(leader)).about(id),
-            None => Narration::new(text, self.line_of_nodes("news-no-heartbeats", &deaf)),
-        };
-        Some(step.step())
+        Some(Narration::new(text, self.line_of_nodes("news-no-heartbeats", &deaf)).step())
     }
 
     /// Why a node's campaigns since this event fail, once that is known.

@@ -7,7 +7,7 @@ use otterkeeper_sim::sim::SimAction;
 use super::Narration;
 use crate::i18n::Word;
 use crate::state::claims::election::{Ballot, StepDown};
-use crate::state::observed::last_move::{LastMove, MoveKind, write_of};
+use crate::state::observed::last_move::{LastMove, MoveKind};
 use crate::state::observed::majority::working_leader;
 use crate::state::{Model, ObservedAction, new_role, together, votes};
 
@@ -24,10 +24,12 @@ impl Model {
             .words
             .with("news-too-few", &args![up, all, need = all / 2 + 1]);
         let last = self.last_move();
-        let text = match last.as_ref().and_then(|last| write_of(&last.last)) {
-            Some((_, value)) => self.words.with("news-write-no-majority", &args![value]),
-            None => self.words.get("news-no-majority"),
-        };
+        let waiting = self
+            .run
+            .writes()
+            .filter(|write| write.end.is_none() && self.is_simulated());
+        let text = self.line_of_writes("news-write-no-majority", waiting);
+        let text = text.unwrap_or_else(|| self.words.get("news-no-majority"));
         let state = Narration::new(text, format!("{count} {}", self.remedy()));
         match last {
             Some(last) if last.kind == MoveKind::Other => self.aside(&last, state),
@@ -86,7 +88,7 @@ impl Model {
             _ => None,
         };
         let end = self.step_down_since_move();
-        let told_end = end.and_then(|end| Some((self.step_down_text(end)?, end.node)));
+        let told_end = end.map(|end| (self.step_down_text(end.node, end.why), end.node));
         let mut narration = match (killed, self.leader(), told_end) {
             _ if ballot == Some(Ballot::Tie) => {
                 Narration::new(words.get("news-tie"), String::new())

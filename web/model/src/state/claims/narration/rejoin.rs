@@ -1,4 +1,4 @@
-//! Nodes that come back: what they missed, and what becomes of the writes that were stuck.
+//! Nodes that come back, and what they missed.
 
 use otterkeeper_sim::base::id::{Index, NodeId};
 use otterkeeper_sim::raft::note::{Role, RoleReason};
@@ -8,8 +8,8 @@ use crate::command;
 use crate::i18n::Word;
 use crate::state::Model;
 use crate::state::observed::TAIL;
-use crate::state::observed::last_move::{LastMove, write_of};
-use crate::state::observed::majority::{reached_by, working_leader};
+use crate::state::observed::last_move::LastMove;
+use crate::state::observed::majority::reached_by;
 
 /// The committed entries that a node lacked when it came back.
 struct Gap {
@@ -30,8 +30,11 @@ impl Model {
         let is_done = returned
             .iter()
             .all(|id| self.has_caught_up(last, leader, *id));
-        if is_done && let Some(status) = self.outcome_of_writes(last, leader) {
-            return Some(status);
+        if let Some(outcome) = self.outcome_of_writes(last) {
+            return Some(Narration {
+                is_step: !is_done,
+                ..outcome
+            });
         }
         let mut ends = returned.iter().filter_map(|id| self.step_down_of(*id));
         let end = ends.find(|end| end.event > last.event);
@@ -53,7 +56,7 @@ impl Model {
         let detail = self.words.with(key, &args![node = gap.node, n, value]);
         let is_whole = is_done && self.is_whole();
         let deposed = end.filter(|end| end.why == RoleReason::HigherTerm || former.is_none());
-        let deposed = deposed.and_then(|end| Some((self.step_down_text(end)?, end.node)));
+        let deposed = deposed.map(|end| (self.step_down_text(end.node, end.why), end.node));
         let (text, node) = match (deposed, former) {
             (Some((text, node)), _) => (text, Some(node)),
             (_, Some(old)) if !is_done => (self.line("news-old-follows", old), Some(old)),
@@ -74,60 +77,6 @@ impl Model {
         let mut nodes = reached_by(self.sim(), leader);
         nodes.retain(|id| *id != leader && !earlier.contains(id));
         nodes
-    }
-
-    /// What has become of a write that could not be committed until this move.
-    pub(super) fn outcome_of_writes(&self, last: &LastMove, leader: NodeId) -> Option<Narration> {
-        let lines = |keys: [&str; 2], value: String| {
-            let [text, detail] = keys.map(|key| self.words.with(key, &args![value = &value]));
-            Narration::new(text, detail)
-        };
-        if let Some((value, was_in_minority)) = self.delayed_write(last, leader) {
-            let why = if was_in_minority {
-                "news-retry-why"
-            } else {
-                "news-delay-why"
-            };
-            return Some(lines(["news-retried", why], value));
-        }
-        let value = self
-            .sim()
-            .nodes()
-            .find_map(|id| self.discarded_write(last, id))?;
-        Some(lines(["news-discarded", "news-never-confirmed"], value))
-    }
-
-    /// A value that has reached the leader only after this move, and whether another side of the
-    /// cluster could commit meanwhile.
-    fn delayed_write(&self, last: &LastMove, leader: NodeId) -> Option<(String, bool)> {
-        let write = self.newest_write(&[leader])?;
-        self.entry(leader, write.id.index)
-            .filter(|entry| entry.stamp > last.time)?;
-        let done = self.run.interventions().iter();
-        let mut writes = done.filter_map(|one| write_of(&one.intervention));
-        let (client, _) = writes.rfind(|(_, value)| *value == write.value)?;
-        let Some(earlier) = working_leader(&last.before, self.voters().len()) else {
-            return Some((write.value, false));
-        };
-        let home = last.before.clients().find(|view| view.id == client)?.node?;
-        let was_apart = !reached_by(&last.before, earlier).contains(&home);
-        was_apart.then_some((write.value, true))
-    }
-
-    fn discarded_write(&self, last: &LastMove, id: NodeId) -> Option<String> {
-        let then = last.found(id)?;
-        let now = self.sim().node(id)?;
-        let indexes = (then.commit().0 + 1..=then.last().index.0)
-            .rev()
-            .take(TAIL as usize);
-        let entries = indexes.filter_map(|index| then.entry(Index(index)));
-        let removed = entries.filter(|old| match now.entry(old.id.index) {
-            Some(new) => new.id != old.id,
-            None => now.last().index < old.id.index,
-        });
-        // A follower may have sent the same write to the new leader long ago.
-        let is_lost = |value: &String| self.confirmed_writes().all(|write| write.1 != *value);
-        removed.filter_map(command::written).find(is_lost)
     }
 
     fn gap(&self, last: &LastMove, leader: NodeId, node: NodeId) -> Gap {

@@ -12,14 +12,14 @@ fn read(model: &mut Model, action: impl Into<Action>) -> Vec<String> {
     model.update(action);
     let (mut all, mut ms) = (Vec::new(), 0);
     loop {
-        let (shown, since) = (model.narration(), ms);
+        let (shown, since) = (model.shown_narration(), ms);
         let headline = model.headline();
         all.push(format!("{} {}", headline.text, headline.detail));
         if !shown.is_step {
             return all;
         }
         let is_same = |model: &Model| {
-            let now = model.narration();
+            let now = model.shown_narration();
             (&now.text, &now.detail, now.is_step) == (&shown.text, &shown.detail, true)
         };
         while is_same(model) {
@@ -31,8 +31,8 @@ fn read(model: &mut Model, action: impl Into<Action>) -> Vec<String> {
         if all.last()
             == Some(&format!(
                 "{} {}",
-                model.narration().text,
-                model.narration().detail
+                model.shown_narration().text,
+                model.shown_narration().detail
             ))
         {
             all.pop();

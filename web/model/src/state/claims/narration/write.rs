@@ -1,60 +1,99 @@
-//! A write on its way into the logs.
+//! A write on its way into the logs, and its end.
 
-use otterkeeper_sim::base::id::{Index, LogId, NodeId};
-use otterkeeper_sim::sim::{Call, CallEnd, ClientId};
+use otterkeeper_sim::base::id::{LogId, NodeId};
 
 use super::Narration;
-use crate::clusters::WORKLOAD;
-use crate::command;
-use crate::state::clients::writes::value_of;
-use crate::state::observed::TAIL;
-use crate::state::observed::last_move::{LastMove, write_of};
-use crate::state::observed::majority::reached_by;
-use crate::state::{Model, Outcome};
+use crate::state::Model;
+use crate::state::observed::last_move::{LastMove, MoveKind, write_of};
+use crate::state::timeline::writes::{Write, WriteEnd};
+
+/// How many values a sentence lists.
+const LISTED: usize = 4;
 
 impl Model {
+    /// How far the writes of the last move have come. In a split there is one on each side.
     pub(super) fn write_progress(&self, last: &LastMove, leader: NodeId) -> Narration {
-        let reached = reached_by(self.sim(), leader);
-        let is_stuck = |(client, _): &(ClientId, String)| {
-            let view = self
-                .sim()
-                .clients()
-                .find(|view| view.id == *client && view.pending > 0);
-            view.and_then(|view| view.node)
-                .is_some_and(|node| !reached.contains(&node))
-        };
-        // In a split, one press writes on each side.
-        let writes = last.actions.iter().filter_map(write_of);
-        let (stuck, free): (Vec<_>, Vec<_>) = writes.partition(is_stuck);
-        let stuck = stuck
-            .last()
-            .map(|(_, value)| self.words.with("news-write-stuck", &args![value]));
-        let Some((client, value)) = free.last() else {
-            return Narration::new(stuck.unwrap_or_default(), self.reach_of(leader));
-        };
-        let all = self.voters().len() as u64;
-        let lines = |keys: [&str; 2]| {
-            let words = args![value, node = leader, all, need = all / 2 + 1];
-            let [text, detail] = keys.map(|key| self.words.with(key, &words));
-            Narration::new(text, detail).about(leader)
-        };
-        let entry = self.entry_after(leader, last.before.committed(), value);
-        let commit = self.sim().node(leader).map(|view| view.commit());
-        let committed = || lines(["news-committed", "news-committed-why"]);
-        let mut narration = match (entry, self.last_call(*client).map(|call| call.1)) {
-            (_, Some(Outcome::Refused(_))) => lines(["news-write-refused", "news-unchanged"]),
-            (Some(id), _) if Some(id.index) <= commit => committed(),
-            (Some(_), _) => lines(["news-appended", "news-appended-what"]).step(),
-            (None, Some(Outcome::Accepted)) => committed(),
-            (None, Some(Outcome::Waiting)) => lines(["news-sending", "news-sending-what"]).step(),
-            (None, _) => lines(["news-write-unknown", "news-write-unknown-why"]),
-        };
-        let holders = entry
-            .map(|id| self.holders(id))
-            .filter(|ids| !ids.is_empty());
-        let holders = holders.map(|ids| self.line_of_nodes("news-stored-on", &ids));
-        narration.extra = Vec::from_iter(holders.into_iter().chain(stuck)).join(" ");
-        narration
+        let mut own = self.run.writes().filter(|write| write.time == last.time);
+        if let Some(write) = own.rfind(|write| write.end.is_none() && !self.is_stuck(write, leader))
+        {
+            // A leader whose own disk lags commits an entry before it applies it.
+            let newest = write.entries.iter().max();
+            let keys = if newest.is_some_and(|id| self.has_committed(leader, *id)) {
+                ["news-committed", "news-committed-why"]
+            } else if write.holders.contains(&leader) {
+                ["news-appended", "news-appended-what"]
+            } else if write.abandoned.is_none() {
+                ["news-sending", "news-sending-what"]
+            } else {
+                return self.write_report(write);
+            };
+            return self
+                .lines_of_write(keys, write, leader)
+                .about(leader)
+                .step();
+        }
+        self.outcome_of_writes(last).unwrap_or_else(|| {
+            let text = self.stuck_writes(leader).unwrap_or_default();
+            Narration::new(text, self.reach_of(leader))
+        })
+    }
+
+    /// The write that has ended since the last move. Of several, the one that the otters now hold.
+    pub(super) fn outcome_of_writes(&self, last: &LastMove) -> Option<Narration> {
+        let is_recent = |write: &&Write| write.end.is_some() && write.changed > last.start;
+        let ended = self.run.writes().filter(is_recent);
+        let write = ended.max_by_key(|write| (write.index(), write.changed))?;
+        Some(self.write_report(write))
+    }
+
+    /// How a write has ended, or else that its client has stopped waiting for that.
+    pub(super) fn write_report(&self, write: &Write) -> Narration {
+        let leader = self.leader().unwrap_or_default();
+        let lines = |keys| self.lines_of_write(keys, write, leader);
+        match write.end {
+            None => lines(["news-write-unknown", "news-write-unknown-why"]),
+            Some(WriteEnd::Rejected) => lines(["news-write-refused", "news-unchanged"]),
+            Some(WriteEnd::Discarded) => {
+                let value = self.newest_node().and_then(|id| self.held_by(id));
+                let kept = value.map(|value| self.words.with("news-still-holds", &args![value]));
+                lines(["news-discarded", "news-never-confirmed"]).and(kept)
+            }
+            Some(WriteEnd::Committed(_)) => {
+                if let Some(other) = self.overtaker_of(write) {
+                    let [late, why] = [("news-late", write), ("news-replaces", other)]
+                        .map(|(key, write)| self.words.with(key, &args![value = &write.value]));
+                    Narration::new(late, why)
+                } else if write.abandoned.is_some() {
+                    lines(["news-late", "news-survived"])
+                } else if self.has_awaited_repair(write) {
+                    lines(["news-late", "news-committed-why"])
+                } else {
+                    lines(["news-committed", "news-committed-why"])
+                }
+            }
+        }
+    }
+
+    /// Names the writes that wait out of the leader's reach, if there are any.
+    pub(super) fn stuck_writes(&self, leader: NodeId) -> Option<String> {
+        let stuck = self
+            .run
+            .writes()
+            .filter(|write| self.is_stuck(write, leader));
+        self.line_of_writes("news-write-stuck", stuck)
+    }
+
+    /// A sentence about the values of some writes; `None` if there are none.
+    pub(super) fn line_of_writes<'a>(
+        &self,
+        key: &str,
+        writes: impl DoubleEndedIterator<Item = &'a Write>,
+    ) -> Option<String> {
+        let newest = writes.rev().take(LISTED);
+        let mut values =
+            Vec::from_iter(newest.map(|write| format!("\u{201c}{}\u{201d}", write.value)));
+        values.reverse();
+        (!values.is_empty()).then(|| self.words.with(key, &self.listed("values", values)))
     }
 
     pub(super) fn sending(&self, last: &LastMove) -> Option<String> {
@@ -62,34 +101,53 @@ impl Model {
         Some(self.words.with("news-sending", &args![value]))
     }
 
-    /// The zxids and values of the writes whose clients were told that they succeeded.
-    pub(super) fn confirmed_writes(&self) -> impl Iterator<Item = (u64, String)> {
-        let callers = self.sim().callers().filter(|id| id.0 < WORKLOAD);
-        let calls = callers.flat_map(|id| self.sim().history(id));
-        calls.filter_map(|call: &Call| match &call.end {
-            Some(CallEnd::Returned { zxid, reply, .. }) if reply.result.is_ok() => {
-                Some((zxid.0, command::show(Some(value_of(&call.request)?))))
-            }
-            _ => None,
+    /// The write whose value the cluster has now.
+    pub(super) fn last_committed(&self) -> Option<&Write> {
+        let committed = self.run.writes().filter(|write| write.index().is_some());
+        committed.max_by_key(|write| write.index())
+    }
+
+    /// Another client's write that was committed while this one waited, and that it has replaced.
+    fn overtaker_of(&self, write: &Write) -> Option<&Write> {
+        let committed = self.run.writes().filter(|other| other.index().is_some());
+        let earlier = committed.filter(|other| other.index() < write.index());
+        let replaced = earlier.max_by_key(|other| other.index());
+        replaced.filter(|other| other.changed > write.made && other.client != write.client)
+    }
+
+    fn has_committed(&self, node: NodeId, id: LogId) -> bool {
+        let entry = self.entry(node, id.index);
+        self.knows_committed(node, id.index) && entry.is_some_and(|entry| entry.id == id)
+    }
+
+    fn has_awaited_repair(&self, write: &Write) -> bool {
+        let since = self.run.interventions().iter().rev();
+        since.take_while(|one| one.event >= write.made).any(|one| {
+            one.event < write.changed && MoveKind::of(&one.intervention) == MoveKind::Repair
         })
     }
 
-    /// The newest entry of a node that writes this value, after the index `old`.
-    fn entry_after(&self, node: NodeId, old: Index, value: &str) -> Option<LogId> {
-        let view = self.sim().node(node)?;
-        let indexes = (old.0 + 1..=view.last().index.0).rev().take(TAIL as usize);
-        let mut entries = indexes.filter_map(|index| view.entry(Index(index)));
-        let entry = entries.find(|entry| command::written(entry).as_deref() == Some(value))?;
-        Some(entry.id)
+    fn lines_of_write(&self, keys: [&str; 2], write: &Write, leader: NodeId) -> Narration {
+        let all = self.voters().len() as u64;
+        let words = args![value = &write.value, node = leader, all, need = all / 2 + 1];
+        let [text, detail] = keys.map(|key| self.words.with(key, &words));
+        let holders = self.on_disk(write);
+        let stored = (!holders.is_empty()).then(|| self.line_of_nodes("news-stored-on", &holders));
+        Narration::new(text, detail).and(stored)
     }
 
-    /// The nodes that have this entry on disk.
-    fn holders(&self, id: LogId) -> Vec<NodeId> {
+    /// The nodes that have a write's entry on disk: the committed one, or else the newest.
+    fn on_disk(&self, write: &Write) -> Vec<NodeId> {
+        let mut entries = write.entries.iter();
+        let id = match write.end {
+            None => entries.max(),
+            Some(_) => entries.rfind(|id| Some(id.index) == write.index()),
+        };
         let stores = |node: &NodeId| {
-            self.log_ends(*node).1 >= id.index
-                && self
-                    .entry(*node, id.index)
-                    .is_some_and(|entry| entry.id == id)
+            id.is_some_and(|id| {
+                let entry = self.entry(*node, id.index);
+                self.log_ends(*node).1 >= id.index && entry.is_some_and(|entry| entry.id == *id)
+            })
         };
         self.sim().nodes().filter(stores).collect()
     }
