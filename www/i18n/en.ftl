@@ -88,6 +88,11 @@ news-enough = Node { $node } leads, and reaches { $up } of { $all } nodes. That 
 news-leads-already = Node { $node } already leads, so it starts no election.
 news-snapshot = A snapshot saves a node’s state, so that it can trim its log.
 news-stalled = It can store no entries and no votes until its disk resumes.
+news-disks-stalled =
+    { $n ->
+        [one] The disk of node { $nodes } is stalled.
+       *[other] The disks of nodes { $nodes } are stalled.
+    }
 news-wiped = It has forgotten its log and its vote, so it can’t vote until it is added again.
 news-and = { $others } and { $last }
 news-deaf =
@@ -175,6 +180,7 @@ news-try-heal = Heal the cluster to bring the missing nodes back.
 news-try-links = Some links are cut. Heal restores them.
 news-discarded = The stuck write “{ $value }” was discarded.
 news-never-confirmed = That breaks no promise: it was never committed, and its client was never told OK.
+news-never-sent = That breaks no promise: its client had no connection, and gave up before sending it.
 news-still-holds = The value is “{ $value }”.
 news-late = “{ $value }” was still waiting, and is committed now.
 news-replaces = It replaces “{ $value }”, because the leader got it later. Writes count in the order of the log.

@@ -271,6 +271,7 @@ impl Model {
             if !self.is_announcing() {
                 self.playback.wait(us);
             }
+            self.ui.age_notice(us / 1_000.0);
             self.read_news(us);
             self.play_figure(us / 1_000.0);
             self.play(us);
@@ -329,7 +330,7 @@ impl Model {
         match &action {
             Action::Travel(travel) if self.is_task_of(travel) => self.update_lesson(Learn::Show),
             Action::Client(Client::Write(None)) if self.take_spare_write() => {
-                self.ui.notice = Some(Notice::NoEffect("no-effect-written"));
+                self.ui.explain("no-effect-written");
             }
             Action::Intervene(_) | Action::Client(_) | Action::Game(Game::Press(_)) => {
                 self.make_a_move(action);

@@ -1,7 +1,6 @@
 //! What the page keeps in the browser: the address of what is shown, the last runs, the steps that are done, the language.
 
 use core::cell::RefCell;
-use std::collections::BTreeMap;
 
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::live::Live;
@@ -21,7 +20,7 @@ const PANELS: &str = "otterkeeper.panels";
 
 thread_local! {
     /// The entry that each run of this visit has in the list of earlier runs.
-    static LISTED: RefCell<BTreeMap<u64, String>> = const { RefCell::new(BTreeMap::new()) };
+    static LISTED: RefCell<Vec<(u64, String)>> = const { RefCell::new(Vec::new()) };
 }
 
 /// A run that was left.
@@ -138,7 +137,11 @@ fn remember(model: &Model, place: &str) {
     let count = run.interventions().len();
     let line = format!("{}|{}|{count}|{place}", run.nodes, run.seed);
     // Two runs can have the same seed, so only this run's own entry is replaced.
-    let own = LISTED.with_borrow_mut(|listed| listed.insert(model.origin.id, line.clone()));
+    let own = LISTED.with_borrow_mut(|listed| {
+        let position = listed.iter().position(|(id, _)| *id == model.origin.id);
+        listed.push((model.origin.id, line.clone()));
+        Some(listed.remove(position?).1)
+    });
     let others = lines
         .lines()
         .filter(|other| *other != line && Some(*other) != own.as_deref());

@@ -83,6 +83,8 @@ export function sharing({ open, home, browser }) {
     await page.evaluate(() => { window.print = () => { document.title = "printed"; }; });
     await page.getByTestId("print-now").click();
     assert.equal(await page.title(), "printed");
+    await page.emulateMedia({ media: "print" });
+    assert.equal(await page.getByTestId("print-now").isVisible(), false);
     await page.context().close();
   });
 

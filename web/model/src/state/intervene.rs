@@ -9,7 +9,7 @@ use otterkeeper_sim::scenario;
 use otterkeeper_sim::sim::{FlightId, SimAction};
 
 use self::rehearsal::rehearse;
-use super::{Action, Game, Intervene, Model, Notice, votes};
+use super::{Action, Game, Intervene, Model, votes};
 use crate::layout::Moved;
 use crate::view_state::Selection;
 
@@ -74,7 +74,7 @@ impl Model {
             },
             _ => return,
         };
-        self.ui.notice = Some(Notice::NoEffect(key));
+        self.ui.explain(key);
     }
 
     /// Carries out interventions at this moment. What was undone before cannot be redone after that.
@@ -207,7 +207,12 @@ impl Model {
         scenario::parse_actions(self.sim(), &words).unwrap_or_default()
     }
 
-    fn is_frozen(&self, id: NodeId) -> bool {
+    pub(super) fn stalled_disks(&self) -> Vec<NodeId> {
+        let nodes = self.sim().nodes().filter(|_| self.is_simulated());
+        nodes.filter(|id| self.is_frozen(*id)).collect()
+    }
+
+    pub(super) fn is_frozen(&self, id: NodeId) -> bool {
         self.sim().disk(id).is_some_and(|disk| disk.frozen)
     }
 
@@ -271,8 +276,9 @@ impl Model {
             None => self.opening_of(id).cloned(),
         };
         let applications = clients.into_iter().filter(|_| self.scene().is_some());
-        ids.iter()
-            .filter_map(repair)
+        let stalled = self.stalled_disks().into_iter().map(SimAction::ThawDisk);
+        stalled
+            .chain(ids.iter().filter_map(repair))
             .chain(applications.filter_map(revive))
             .collect()
     }

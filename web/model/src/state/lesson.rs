@@ -16,7 +16,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::scenario::{Lesson, Order, Progress, Step};
 
-use self::by_hand::{Choice, FOLLOWER};
+use self::by_hand::{Choice, FOLLOWER, Way};
 pub(super) use self::course::Course;
 use self::path::Mark;
 use self::task::Script;
@@ -38,6 +38,8 @@ pub struct LessonProgress {
     screen: usize,
     script: Script,
     choices: Vec<Choice>,
+    /// The first half of a task for two nodes, if the student has done that by hand.
+    begun: Option<Way>,
     mark: Mark,
     has_left: bool,
     /// How many writes of a task that was started by hand the student may still mean to make.
@@ -246,6 +248,7 @@ impl Model {
             screen: 0,
             script: Script::default(),
             choices: Vec::new(),
+            begun: None,
             mark: Mark::of(&self.run),
             has_left: false,
             spare_writes: 0,
@@ -283,7 +286,8 @@ impl Model {
         };
         let first = (progress.step, progress.screen().actions.start);
         progress.choices.retain(|earlier| earlier.line < first);
-        progress.choices.extend(choice);
+        let earlier = progress.begun.take().and_then(|way| way.choice);
+        progress.choices.extend(earlier.into_iter().chain(choice));
         let (screen, guess) = (progress.screen, progress.guess);
         self.open_screen(first.0, screen, false);
         if let Some(progress) = &mut self.course.lesson {
@@ -349,7 +353,7 @@ impl Model {
 
     /// Stops time at the moment that the screen's text describes. An action lets it run again.
     fn stop_for_reader(&mut self, mut progress: LessonProgress) {
-        (progress.has_left, progress.shown_ms) = (false, 0.0);
+        (progress.has_left, progress.begun, progress.shown_ms) = (false, None, 0.0);
         progress.names = self.names(progress.current());
         let key = progress.text_key();
         let named = |key: &str| markup::first_node(&self.words, &progress.text(&self.words, key));

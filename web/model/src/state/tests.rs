@@ -529,6 +529,37 @@ fn one_undo_takes_back_each_press_of_a_link() {
 }
 
 #[test]
+fn a_link_does_not_retell_its_run() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.update(Intervene::KillLeader);
+    model.pass(700);
+    let mut reader = Model::first_screen(NODES, SEED);
+    reader.open_run(model.shared_run());
+    // The page is drawn before the run is executed.
+    reader.update(Ui::Refresh);
+    reader.frame(16.0);
+    assert_eq!(reader.headline().text, model.headline().text);
+}
+
+#[test]
+fn a_write_that_waits_for_stalled_disks_says_so_and_heal_resumes_them() {
+    let mut model = Model::first_screen(NODES, SEED);
+    model.update(Ui::SelectNodes([1, 2, 4].map(NodeId).into()));
+    model.update(Intervene::FreezeOrThawDisk);
+    model.update(Client::Write(None));
+    model.pass(100);
+    assert!(
+        model
+            .headline()
+            .detail
+            .contains("disks of nodes 1, 2 and 4 are stalled")
+    );
+    model.update(Intervene::Recover);
+    model.pass(200);
+    assert_eq!(model.held_by(NodeId(1)).unwrap(), "crab");
+}
+
+#[test]
 fn a_scenes_file_opens_on_its_stage() {
     let mut model = Model::first_screen(NODES, SEED);
     model.open_scene("lock");

@@ -9,6 +9,8 @@ mod view_state;
 use super::{Notice, Sheet};
 use crate::view_state::Tab;
 
+const EXPLAINED_MS: f64 = 4_000.0;
+
 /// The layout of the page, and which of its parts are open.
 #[derive(Default)]
 pub struct UiState {
@@ -24,6 +26,8 @@ pub struct UiState {
     /// The document that is shown instead of the cluster.
     pub sheet: Option<Sheet>,
     pub notice: Option<Notice>,
+    /// For how long the page has said why an action had no effect.
+    explained_ms: f64,
     pub help: bool,
     pub export_menu: bool,
     /// Whether shortcuts of a single character are off.
@@ -38,6 +42,19 @@ pub struct UiState {
 }
 
 impl UiState {
+    /// Says why an action had no effect.
+    pub(super) fn explain(&mut self, key: &'static str) {
+        (self.notice, self.explained_ms) = (Some(Notice::NoEffect(key)), 0.0);
+    }
+
+    /// Lets time run for `ms`. A reason such as "no leader" soon ceases to be true.
+    pub(super) fn age_notice(&mut self, ms: f64) {
+        self.explained_ms += ms;
+        let is_old = self.explained_ms > EXPLAINED_MS;
+        self.notice
+            .take_if(|notice| is_old && matches!(notice, Notice::NoEffect(_)));
+    }
+
     /// Closes a notice that is about the moment before a move.
     pub(super) fn close_passing_notice(&mut self) {
         self.notice.take_if(|notice| {

@@ -151,7 +151,7 @@ impl Model {
             };
         }
         let sequel = match last.kind {
-            MoveKind::Repair => self.outcome_of_writes(last),
+            MoveKind::Repair => self.outcome_of_repair(last),
             MoveKind::Cut | MoveKind::Split => self.cut_off_from(leader, won),
             _ => None,
         };
@@ -169,7 +169,8 @@ impl Model {
     fn with_hint(&self, outcome: Narration) -> Narration {
         // One election came before any move.
         let is_first = self.chronicle().elections.len() == 2;
-        outcome.and(is_first.then(|| self.words.get("news-hint")))
+        let has_room = self.run.writes().all(|write| write.end.is_some());
+        outcome.and((is_first && has_room).then(|| self.words.get("news-hint")))
     }
 
     fn victory(&self, last: &LastMove, leader: NodeId, won: u64) -> Narration {

@@ -135,6 +135,12 @@ impl Model {
         if let Some(dev) = self.shown_dev() {
             return dev.last_call(id);
         }
+        // A write that its client gave up before sending it is in no history.
+        let newest = self.run.writes().rfind(|write| write.client == id);
+        let is_gone = self.client_view(id).is_none() && self.is_simulated();
+        if let Some(write) = newest.filter(|write| write.sent.is_none() && is_gone) {
+            return Some((format!("set {}", write.value), Outcome::Unknown));
+        }
         let cluster = self.cluster();
         let is_own = |request: &Request| !matches!(request, Request::Ping | Request::Connect(_));
         let sent = cluster.calls(id).filter(|it| is_own(&it.request)).last();

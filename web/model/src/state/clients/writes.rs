@@ -99,7 +99,9 @@ impl Model {
         if let Some(view) = sim.clients().filter(fits).last() {
             return view.id;
         }
-        island.sort_by_key(|id| (!is_awake(id), self.leader() != Some(*id)));
+        let best = |id: &NodeId| (!is_awake(id), self.leader() != Some(*id));
+        let first = (0..island.len()).min_by_key(|position| best(&island[*position]));
+        island.rotate_left(first.unwrap_or(0));
         self.open_client_of(island)
     }
 

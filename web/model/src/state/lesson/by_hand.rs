@@ -4,6 +4,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::scenario::Order;
 use otterkeeper_sim::sim::SimAction;
 
+use super::path::Mark;
 use super::{LessonProgress, Phase};
 use crate::state::clients::writes::value_of;
 use crate::state::{Action, Client, Intervene, Model, Travel};
@@ -20,19 +21,37 @@ pub(super) struct Choice {
 }
 
 /// One way to start a task by hand.
+#[derive(Clone)]
 pub(crate) struct Way {
+    /// The position of its line in the step.
+    position: usize,
     interventions: Vec<SimAction>,
-    choice: Option<Choice>,
+    pub(super) choice: Option<Choice>,
 }
 
 impl LessonProgress {
-    /// The lines of the screen's task that intervene, with their positions.
+    /// The lines of the screen's task that are left for the student, with their positions.
     fn lines(&self) -> impl Iterator<Item = (usize, &str)> {
-        let positions = self.screen().actions.clone();
+        let begun = self.begun.as_ref().map(|way| way.position);
+        let positions = self
+            .screen()
+            .actions
+            .clone()
+            .filter(move |position| Some(*position) != begun);
         positions.filter_map(|position| match &self.current().actions[position] {
             Order::Do(line) => Some((position, line.as_str())),
             _ => None,
         })
+    }
+
+    /// Whether the task does the same to a second node, which the student is about to choose.
+    fn has_twin(&self, way: &Way) -> bool {
+        let verbs = self
+            .lines()
+            .filter_map(|(position, line)| Some((position, line.split_once(' ')?.0)));
+        let twins = verbs.filter(|(_, verb)| matches!(*verb, "pause" | "campaign"));
+        let twins = Vec::from_iter(twins.map(|(position, _)| position));
+        twins.len() > 1 && twins.contains(&way.position)
     }
 }
 
@@ -64,11 +83,13 @@ impl Model {
         let mut ways = Vec::new();
         for (position, line) in progress.lines() {
             ways.push(Way {
+                position,
                 interventions: self.meant(line),
                 choice: None,
             });
             let others = self.spare_followers().filter(|_| line.ends_with(FOLLOWER));
             ways.extend(others.map(|node| Way {
+                position,
                 interventions: self.meant(&line.replace(FOLLOWER, &node.to_string())),
                 choice: Some(Choice {
                     line: (progress.step, position),
@@ -84,6 +105,12 @@ impl Model {
         let Some(way) = ways.iter().find(|way| self.is_way(way, action, made)) else {
             return;
         };
+        if let Some(progress) = &mut self.course.lesson
+            && progress.has_twin(way)
+        {
+            (progress.begun, progress.mark) = (Some(way.clone()), Mark::beside(&self.run));
+            return self.playback.hold();
+        }
         let writes = ways
             .iter()
             .flat_map(|way| &way.interventions)

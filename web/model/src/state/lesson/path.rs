@@ -28,7 +28,15 @@ impl Mark {
         }
     }
 
-    /// The same for a moment that a text describes.
+    /// A moment that the text still describes, but from which the script cannot continue.
+    pub(super) fn beside(run: &Run) -> Self {
+        Self {
+            time: Time::NEVER,
+            ..Self::of(run)
+        }
+    }
+
+    /// A moment that a text describes.
     pub(super) fn for_text(model: &Model) -> Self {
         let labelled = model
             .sim()

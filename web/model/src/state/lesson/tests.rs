@@ -185,6 +185,19 @@ fn a_task_runs_on_the_follower_that_the_student_has_chosen() {
 }
 
 #[test]
+fn a_task_for_two_nodes_waits_for_the_second() {
+    let mut model = opened("majority", 3);
+    let chosen = [NodeId(5), NodeId(2)];
+    for (node, phase) in chosen.into_iter().zip([Phase::Ready, Phase::Running]) {
+        by_hand(&mut model, Some(node), Intervene::PauseOrResume);
+        assert_eq!(progress(&model).phase(), phase);
+    }
+    model.update(Client::Write(None));
+    finish(&mut model, 16.0);
+    assert!(chosen.iter().all(|node| model.sim().is_paused(*node)));
+}
+
+#[test]
 fn waking_a_client_by_hand_makes_its_late_write() {
     let mut model = opened("lock", 4);
     model.skip_to_screen("late", false);

@@ -1,7 +1,7 @@
 //! The queue of events that the headline must report: each change of leader, and the end of each
 //! write. If the narration passes over one, time waits while it takes the headline.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::raft::note::{Note, Role};
@@ -15,7 +15,7 @@ use crate::state::{Model, raft_note};
 pub(super) struct Announcer {
     /// The last event that it knows of, and who led then.
     event: u64,
-    leaders: BTreeMap<NodeId, Term>,
+    leaders: Vec<(NodeId, Term)>,
     queue: VecDeque<Announcement>,
     /// For how long the first in the queue has been shown, in microseconds at the normal pace.
     shown_us: f64,
@@ -38,17 +38,23 @@ impl Announcer {
 
     fn change_of_leader(&mut self, event: &SimEvent) -> Option<Announcement> {
         if let EventDetail::Died { node, .. } | EventDetail::Halted { node, .. } = event.what {
-            return Some(Announcement::Died(node, self.leaders.remove(&node)?));
+            return Some(Announcement::Died(node, self.depose(node)?));
         }
         let (node, &Note::Role { role, term, why }) = raft_note(&event.what)? else {
             return None;
         };
         Some(if role == Role::Leader {
-            self.leaders.insert(node, term);
+            self.leaders.push((node, term));
             Announcement::Won(node, event.number)
         } else {
-            Announcement::SteppedDown(node, self.leaders.remove(&node)?, why)
+            Announcement::SteppedDown(node, self.depose(node)?, why)
         })
+    }
+
+    /// The term that a node has led, if it has.
+    fn depose(&mut self, node: NodeId) -> Option<Term> {
+        let position = self.leaders.iter().position(|leader| leader.0 == node)?;
+        Some(self.leaders.remove(position).1)
     }
 
     fn turn_to_next(&mut self) {
@@ -73,28 +79,25 @@ impl Model {
         }
         let mut announcer = known.unwrap_or_else(|| Announcer::new(self.sim()));
         let since = core::mem::replace(&mut announcer.event, self.events());
-        let events = self.run.journal_after(since).iter();
-        let mut news =
-            Vec::from_iter(events.filter_map(|event| {
-                Some((event.number, None, announcer.change_of_leader(event)?))
-            }));
+        let mut news = Vec::new();
+        for event in self.run.journal_after(since) {
+            let change = announcer.change_of_leader(event);
+            news.extend(change.map(|change| ((event.number, None), change)));
+        }
         let last_move = self.run.interventions().last().map(|one| one.time);
         for write in self.run.writes().filter(|write| write.changed > since) {
             // *Heal* has clients give up, and the end of their writes is about to follow.
             let is_unanswered =
                 write.abandoned > Some(since) && last_move != Some(self.sim().now());
             if write.end.is_some() || is_unanswered {
-                news.push((
-                    write.changed,
-                    write.index(),
-                    Announcement::Write(write.clone()),
-                ));
+                let order = (write.changed, write.index());
+                let position = news.partition_point(|(other, _)| *other <= order);
+                news.insert(position, (order, Announcement::Write(write.clone())));
             }
         }
-        news.sort_by_key(|(event, index, _)| (*event, *index));
         announcer
             .queue
-            .extend(news.into_iter().map(|(.., news)| news));
+            .extend(news.into_iter().map(|(_, news)| news));
         let first = announcer.queue.front();
         announcer.is_narrated = first.is_some_and(|news| self.reports(&self.narration(), news));
         self.playback.announcer = Some(announcer);

@@ -90,6 +90,7 @@ impl Model {
             }
         }
         self.show_as(&replay.view_state);
+        self.playback.leave_moment();
         self.await_point();
         self.after_change();
     }

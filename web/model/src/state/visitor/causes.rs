@@ -9,6 +9,7 @@ use otterkeeper_sim::sim::{EventDetail, SimAction};
 
 use super::truth::{Truth, numbers};
 use crate::state::clients::writes::value_of;
+use crate::state::observed::last_move::MoveKind;
 use crate::state::{Model, raft_note};
 use crate::wording::intervention_text;
 
@@ -288,10 +289,15 @@ pub(super) fn is_answered(model: &Model, press: &[SimAction]) -> bool {
         ];
         return counts || says(&words) || says(&["was discarded"]);
     }
+    let is_split = model
+        .last_move()
+        .is_some_and(|last| last.kind == MoveKind::Split);
     press.iter().any(|action| match action {
         SimAction::Kill(id) | SimAction::Unplug(id) | SimAction::Pause(id) => {
             counts || names.contains(&id.0) && says(&["is down", "killed", "unplugged", "frozen"])
         }
+        // A write on each side at the moment of a cut is what *Split network* does.
+        SimAction::Client { .. } if is_split => true,
         SimAction::Client { request, .. } => {
             value_of(request).is_some_and(|value| says(&[&String::from_utf8_lossy(value)]))
         }

@@ -149,6 +149,10 @@ impl Truth<'_> {
         } else if says("ended its leadership") {
             let mut notes = self.notes(0);
             notes.any(|(_, note)| matches!(note, Note::Role { role: Role::Leader, term: led, .. } if led.0 == term))
+        } else if says("The disk") {
+            numbers
+                .iter()
+                .all(|id| sim.disk(NodeId(*id)).is_some_and(|disk| disk.frozen))
         } else if says("are running again") {
             numbers
                 .iter()

@@ -153,13 +153,25 @@ impl Student<'_> {
         gestures
     }
 
+    fn is_for_two(&self) -> bool {
+        ["lesson-majority-two", "lesson-split-vote-tie"]
+            .contains(&&*progress(&self.model).screen_key())
+    }
+
     fn do_by_hand(&mut self) {
         let gestures = self.gestures(false);
         if gestures.is_empty() {
             return self.press(Learn::Show);
         }
         let first = pick(&mut self.rng, gestures.clone());
-        self.make(first);
+        self.make(first.clone());
+        if self.is_for_two() && self.phase() == Phase::Ready {
+            let second = self
+                .gestures(false)
+                .into_iter()
+                .find(|other| *other != first);
+            self.make(second.unwrap());
+        }
         if self.phase() != Phase::Running || !self.model.playback.playing {
             self.complain("the named action does not start the task", "");
         }
@@ -179,6 +191,9 @@ impl Student<'_> {
         let done = self.model.run.interventions().len();
         self.make((node.map(|node| if is_early { node } else { other }), action));
         let has_acted = self.model.run.interventions().len() > done;
+        if has_acted && self.is_for_two() && self.phase() == Phase::Ready {
+            self.press(Learn::Show);
+        }
         if has_acted && !matches!(self.phase(), Phase::Running | Phase::Left) {
             self.complain("the student leaves the lesson unnoticed", "");
         }

@@ -265,6 +265,7 @@ impl<'a> Truth<'a> {
                     reply.result.is_err()
                 }
                 (Outcome::Unknown, Some(CallEnd::Unknown { .. })) => true,
+                (Outcome::Unknown, _) => self.holds(&format!("gone client-{}", guest.id.0)),
                 (Outcome::Waiting, _) => self.holds(&format!("unanswered client-{}", guest.id.0)),
                 _ => false,
             };

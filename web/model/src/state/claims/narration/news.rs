@@ -37,11 +37,7 @@ impl Model {
             }
             Announcement::Write(ref write) => {
                 let stuck = self.working_leader().and_then(|id| self.stuck_writes(id));
-                Narration {
-                    extra: String::new(),
-                    ..self.write_report(write)
-                }
-                .and(stuck)
+                self.write_report(write).and(stuck)
             }
         };
         lines.step()
@@ -93,6 +89,13 @@ impl Model {
                 _ => {}
             }
         }
+        // A vote is sent only once it is on disk.
+        let is_saved = |voter, term| {
+            self.sim()
+                .disk(voter)
+                .is_some_and(|disk| disk.vote.term >= term)
+        };
+        granted.retain(|(voter, term)| !self.is_frozen(*voter) || is_saved(*voter, *term));
         voters.extend(granted.into_iter().map(|(voter, _)| voter));
         voters.sort_unstable();
         voters.dedup();

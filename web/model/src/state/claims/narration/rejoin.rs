@@ -30,7 +30,7 @@ impl Model {
         let is_done = returned
             .iter()
             .all(|id| self.has_caught_up(last, leader, *id));
-        if let Some(outcome) = self.outcome_of_writes(last) {
+        if let Some(outcome) = self.outcome_of_repair(last) {
             return Some(Narration {
                 is_step: !is_done,
                 ..outcome

@@ -27,8 +27,11 @@ impl Model {
             } else {
                 return self.write_report(write);
             };
+            let stalled = Some(self.stalled_disks()).filter(|nodes| !nodes.is_empty());
+            let stalled = stalled.map(|nodes| self.line_of_nodes("news-disks-stalled", &nodes));
             return self
                 .lines_of_write(keys, write, leader)
+                .and(stalled)
                 .about(leader)
                 .step();
         }
@@ -46,6 +49,13 @@ impl Model {
         Some(self.write_report(write))
     }
 
+    /// The same after a repair, once no log has a write left that nobody waits for.
+    pub(super) fn outcome_of_repair(&self, last: &LastMove) -> Option<Narration> {
+        let is_doomed = |write: &Write| write.end.is_none() && write.abandoned.is_some();
+        let is_settled = !self.run.writes().any(is_doomed);
+        self.outcome_of_writes(last).filter(|_| is_settled)
+    }
+
     /// How a write has ended, or else that its client has stopped waiting for that.
     pub(super) fn write_report(&self, write: &Write) -> Narration {
         let leader = self.leader().unwrap_or_default();
@@ -56,7 +66,12 @@ impl Model {
             Some(WriteEnd::Discarded) => {
                 let value = self.newest_node().and_then(|id| self.held_by(id));
                 let kept = value.map(|value| self.words.with("news-still-holds", &args![value]));
-                lines(["news-discarded", "news-never-confirmed"]).and(kept)
+                let why = if write.sent.is_some() {
+                    "news-never-confirmed"
+                } else {
+                    "news-never-sent"
+                };
+                lines(["news-discarded", why]).and(kept)
             }
             Some(WriteEnd::Committed(_)) => {
                 if let Some(other) = self.overtaker_of(write) {
