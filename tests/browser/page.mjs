@@ -449,11 +449,11 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await linked.close();
   });
 
-  test("a link to a step finds the steps before it done, and one to nowhere says so", async () => {
-    const page = await open(`${home}#/learn/old-leader/4`);
+  test("a link to a step does not mark the steps before it as done, and one to nowhere says so", async () => {
+    const page = await open(`${home}#/learn/old-leader/4`, await browser.newContext({ viewport: WIDE }));
     assert.equal(await page.getByTestId("lesson-step").getAttribute("data-step"), "heal");
-    assert.equal(await page.locator(".steps button.done").count(), 3);
-    await page.close();
+    assert.equal(await page.locator(".steps button.done").count(), 0);
+    await page.context().close();
     const lost = await open(`${home}#/learn/nothing/1`);
     await lost.getByTestId("notice").waitFor();
     await lost.close();

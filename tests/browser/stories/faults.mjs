@@ -118,7 +118,7 @@ export function faults({ settled }) {
     await command(page, id, `clock-rate ${id} 1040`);
     await told(page, `Node ${id}'s clock now runs at 104%`);
     await command(page, id, "kill 99");
-    assert.match(await page.getByTestId("command-output").innerText(), /Unknown command "kill"/);
+    assert.match(await page.getByTestId("command-output").innerText(), /no such node/);
     await command(page, id, "help");
     assert.match(await page.getByTestId("command-output").innerText(), /all else that scenarios say/);
     await allHold(page);

@@ -12,6 +12,9 @@ use otterkeeper_sim::service::command::{LogCommand, WriteRequest};
 use otterkeeper_sim::sim::{ClientEvent, ClientId};
 use otterkeeper_sim::wire;
 
+/// The znode whose value the otters hold.
+pub(crate) const OTTER: &str = "/otter";
+
 pub enum Parsed {
     Request(Request),
     /// A read whose reply is printed with its Stat.
@@ -242,6 +245,18 @@ pub fn label(entry: &Entry) -> String {
             let voters: Vec<String> = configuration.voters().map(|id| id.to_string()).collect();
             format!("members {}", voters.join(" "))
         }
+    }
+}
+
+/// The value that a request writes to the otters' znode.
+pub(crate) fn value_of(request: &Request) -> Option<&[u8]> {
+    match request {
+        Request::Write(Op::Create { path, data, .. } | Op::SetData { path, data, .. })
+            if path == OTTER =>
+        {
+            data.as_deref()
+        }
+        _ => None,
     }
 }
 

@@ -47,7 +47,6 @@ use self::clients::console::Console;
 pub use self::clients::gone::GoneClient;
 pub use self::clients::guests::{Guest, Outcome};
 pub use self::clients::judge::Judged;
-pub(crate) use self::clients::writes::OTTER;
 pub use self::dev::{Demo, Dev};
 pub use self::intervene::delays;
 use self::job::Jobs;

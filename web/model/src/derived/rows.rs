@@ -31,8 +31,13 @@ fn depth_first(tree: &Tree) -> impl Iterator<Item = Znode<'_>> {
     let mut ahead = Vec::from_iter(tree.get("/"));
     core::iter::from_fn(move || {
         let znode = ahead.pop()?;
-        let mut children = Vec::from_iter(tree.children(znode.path()));
-        children.sort_by_key(|child| sequence(child.name()));
+        // A sort would add a kilobyte to the page, and most children arrive in order.
+        let mut children: Vec<Znode<'_>> = Vec::new();
+        for child in tree.children(znode.path()) {
+            let number = sequence(child.name());
+            let position = children.partition_point(|other| sequence(other.name()) <= number);
+            children.insert(position, child);
+        }
         ahead.extend(children.into_iter().rev());
         Some(znode)
     })

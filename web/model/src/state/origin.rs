@@ -6,7 +6,8 @@ use otterkeeper_sim::request::{CreateMode, Op, Request};
 use otterkeeper_sim::sim::{ClientId, Sim, SimAction};
 
 use super::clients::writes::word;
-use super::{Model, OTTER, Run};
+use super::{Model, Run};
+use crate::command::OTTER;
 
 /// The client that writes the first value. It has the last letter, and leaves A to the visitor.
 const WRITER: ClientId = ClientId(26);

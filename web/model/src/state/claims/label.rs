@@ -7,10 +7,10 @@ use otterkeeper_sim::sim::{End, Packet, PacketBody};
 use otterkeeper_sim::wire::{self, message::PeerMessage};
 
 use crate::clusters::WORKLOAD;
-use crate::command;
+use crate::command::{self, OTTER};
 use crate::layout::text::clipped;
 use crate::layout::tree::is_drawn;
-use crate::state::{Model, OTTER};
+use crate::state::Model;
 
 const YES: &str = "\u{2713}";
 const NO: &str = "\u{d7}";

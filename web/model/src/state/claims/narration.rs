@@ -55,9 +55,9 @@ impl Narration {
     }
 
     /// Adds a sentence to the end of the second line, unless the lines have it.
-    fn and(mut self, sentence: Option<String>) -> Self {
-        if let Some(sentence) = sentence.filter(|sentence| *sentence != self.text) {
-            self.extra = format!("{} {sentence}", self.extra).trim_start().to_owned();
+    fn and(mut self, addition: Option<String>) -> Self {
+        if let Some(addition) = addition.filter(|addition| *addition != self.text) {
+            self.extra = format!("{} {addition}", self.extra).trim_start().to_owned();
         }
         self
     }

@@ -52,7 +52,7 @@ impl Default for Console {
 }
 
 impl Console {
-    /// The line before or after the one that was recalled last. After the newest comes an empty one.
+    /// The line before or after the one recalled last. After the newest comes an empty one.
     pub fn recall(&mut self, is_earlier: bool) -> &str {
         let step = if is_earlier { 1 } else { -1 };
         self.recalled = self

@@ -6,9 +6,8 @@ use otterkeeper_sim::request::{Error, Request, Response};
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, SimAction};
 
-use super::writes::{OTTER, value_of};
 use crate::clusters::WORKLOAD;
-use crate::command;
+use crate::command::{self, OTTER, value_of};
 use crate::layout::Layout;
 use crate::layout::geometry::Point;
 use crate::state::Model;

@@ -6,12 +6,11 @@ use otterkeeper_sim::sim::{ClientId, ClientView, SimAction};
 
 use super::console::TIMEOUT_MS;
 use crate::clusters::WORKLOAD;
+use crate::command::OTTER;
 use crate::state::observed::majority::reached_by;
 use crate::state::timeline::writes::Write;
 use crate::state::{Guest, Model};
 
-/// The znode whose value the otters hold.
-pub(crate) const OTTER: &str = "/otter";
 /// The limit of events while clients open their sessions.
 const OPENING_EVENTS: usize = 2_000;
 
@@ -21,18 +20,6 @@ pub(crate) fn word(number: usize) -> String {
         "kelp", "crab", "fish", "clam", "eel", "krill", "squid", "prawn",
     ];
     WORDS[number % WORDS.len()].to_owned()
-}
-
-/// The value that a request writes to the otters' znode.
-pub(crate) fn value_of(request: &Request) -> Option<&[u8]> {
-    match request {
-        Request::Write(Op::Create { path, data, .. } | Op::SetData { path, data, .. })
-            if path == OTTER =>
-        {
-            data.as_deref()
-        }
-        _ => None,
-    }
 }
 
 impl Model {

@@ -6,7 +6,7 @@ use otterkeeper_sim::sim::SimAction;
 
 use super::path::Mark;
 use super::{LessonProgress, Phase};
-use crate::state::clients::writes::value_of;
+use crate::command::value_of;
 use crate::state::{Action, Client, Intervene, Model, Travel};
 
 /// The word in a script's line for which the student may choose a node.
@@ -46,10 +46,10 @@ impl LessonProgress {
 
     /// Whether the task does the same to a second node, which the student is about to choose.
     fn has_twin(&self, way: &Way) -> bool {
-        let verbs = self
+        let commands = self
             .lines()
             .filter_map(|(position, line)| Some((position, line.split_once(' ')?.0)));
-        let twins = verbs.filter(|(_, verb)| matches!(*verb, "pause" | "campaign"));
+        let twins = commands.filter(|(_, command)| matches!(*command, "pause" | "campaign"));
         let twins = Vec::from_iter(twins.map(|(position, _)| position));
         twins.len() > 1 && twins.contains(&way.position)
     }

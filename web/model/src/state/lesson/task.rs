@@ -1,4 +1,4 @@
-//! Runs a step's script: in view when the student starts a task, and at once to reach a later screen.
+//! Runs a step's script: in view for a task, and at once to reach a later screen.
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::{Order, Progress, WAIT_LIMIT};

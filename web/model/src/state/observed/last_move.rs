@@ -7,9 +7,8 @@ use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::node::View;
 use otterkeeper_sim::sim::{ClientId, Sim, SimAction, TimedAction};
 
-use crate::command;
+use crate::command::{self, value_of};
 use crate::state::Model;
-use crate::state::clients::writes::value_of;
 use crate::state::timeline::run::repeat;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

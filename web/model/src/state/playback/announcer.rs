@@ -1,8 +1,6 @@
 //! The queue of events that the headline must report: each change of leader, and the end of each
 //! write. If the narration passes over one, time waits while it takes the headline.
 
-use std::collections::VecDeque;
-
 use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::raft::note::{Note, Role};
 use otterkeeper_sim::sim::{EventDetail, Sim, SimEvent};
@@ -16,7 +14,7 @@ pub(super) struct Announcer {
     /// The last event that it knows of, and who led then.
     event: u64,
     leaders: Vec<(NodeId, Term)>,
-    queue: VecDeque<Announcement>,
+    queue: Vec<Announcement>,
     /// For how long the first in the queue has been shown, in microseconds at the normal pace.
     shown_us: f64,
     /// Whether the narration reports that one anyway.
@@ -30,7 +28,7 @@ impl Announcer {
         Self {
             event: sim.events(),
             leaders: leaders.map(|node| (node.id(), node.term())).collect(),
-            queue: VecDeque::new(),
+            queue: Vec::new(),
             shown_us: 0.0,
             is_narrated: false,
         }
@@ -58,7 +56,7 @@ impl Announcer {
     }
 
     fn turn_to_next(&mut self) {
-        self.queue.pop_front();
+        self.queue.remove(0);
         (self.shown_us, self.is_narrated) = (0.0, false);
     }
 
@@ -98,7 +96,7 @@ impl Model {
         announcer
             .queue
             .extend(news.into_iter().map(|(_, news)| news));
-        let first = announcer.queue.front();
+        let first = announcer.queue.first();
         announcer.is_narrated = first.is_some_and(|news| self.reports(&self.narration(), news));
         self.playback.announcer = Some(announcer);
     }
@@ -106,7 +104,7 @@ impl Model {
     /// The lines that take the place of the narration for now.
     pub(crate) fn announcement(&self) -> Option<Narration> {
         let announcer = self.playback.announcer.as_ref()?;
-        let first = announcer.queue.front().filter(|_| !announcer.is_narrated);
+        let first = announcer.queue.first().filter(|_| !announcer.is_narrated);
         first.map(|news| self.announce(news))
     }
 

@@ -15,8 +15,7 @@ use otterkeeper_sim::sim::{
 };
 use otterkeeper_sim::wire::{self, message::PeerMessage};
 
-use crate::command;
-use crate::state::clients::writes::{OTTER, value_of};
+use crate::command::{self, OTTER, value_of};
 use crate::state::observed::TAIL;
 
 /// A write at one moment.

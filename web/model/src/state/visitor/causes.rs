@@ -8,7 +8,7 @@ use otterkeeper_sim::raft::note::{Note, Role, RoleReason, VoteRefusal};
 use otterkeeper_sim::sim::{EventDetail, SimAction};
 
 use super::truth::{Truth, numbers};
-use crate::state::clients::writes::value_of;
+use crate::command::value_of;
 use crate::state::observed::last_move::MoveKind;
 use crate::state::{Model, raft_note};
 use crate::wording::intervention_text;

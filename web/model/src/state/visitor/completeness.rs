@@ -10,8 +10,7 @@ use otterkeeper_sim::scenario::holds;
 use otterkeeper_sim::sim::{EventDetail, SimAction};
 
 use super::{Findings, button, draw_a_stroke, pick, visitors};
-use crate::command;
-use crate::state::clients::writes::value_of;
+use crate::command::{self, value_of};
 use crate::state::{Action, Client, Intervene, Model, NODES, SEED, Travel, Ui, new_role};
 
 const FRAME_MS: u64 = 100;
@@ -147,12 +146,12 @@ impl<'a> Visitor<'a> {
                 }
                 (_, Some((node, ..))) if self.leaders.remove(&node) => {
                     let phrases = ["saw a higher", "heard from no majority", "stepped down"];
-                    let phrases = phrases.map(|verb| format!("Node {node} {verb}"));
+                    let phrases = phrases.map(|words| format!("Node {node} {words}"));
                     self.expect("a step-down", &phrases);
                 }
                 (EventDetail::Died { node, .. }, _) if self.leaders.remove(node) => {
                     let phrases =
-                        ["is down", "went down"].map(|verb| format!("Node {node} {verb}"));
+                        ["is down", "went down"].map(|words| format!("Node {node} {words}"));
                     self.expect("a leader's death", &phrases);
                 }
                 (EventDetail::Intervened(action), _) => self.uncommitted.extend(written(action)),
@@ -175,7 +174,7 @@ impl<'a> Visitor<'a> {
             let place = self.uncommitted.iter().rposition(|own| *own == value);
             self.uncommitted.remove(place.unwrap());
             let phrases = ["is committed", "was still waiting"];
-            let phrases = phrases.map(|verb| format!("\u{201c}{value}\u{201d} {verb}"));
+            let phrases = phrases.map(|words| format!("\u{201c}{value}\u{201d} {words}"));
             self.expect("a commit", &phrases);
         }
     }

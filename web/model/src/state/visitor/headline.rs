@@ -9,7 +9,7 @@ use otterkeeper_sim::raft::note::{Note, Role};
 use otterkeeper_sim::sim::{Call, CallEnd, EventDetail, Sim, SimAction};
 
 use super::truth::{Truth, numbers};
-use crate::state::clients::writes::value_of;
+use crate::command::value_of;
 use crate::state::together;
 
 /// Sentences that only invite, or that explain Raft in general.

@@ -11,9 +11,9 @@ use otterkeeper_sim::sim::SimAction;
 use super::statements::{is_true, picture, progress, statements};
 use super::{Findings, pick, visitors};
 use crate::clusters::{lessons, screens_of};
+use crate::command::value_of;
 use crate::i18n::Lang;
 use crate::screens::BREAK;
-use crate::state::clients::writes::value_of;
 use crate::state::{Action, Client, Intervene, Learn, Model, Phase, Travel, Ui};
 
 const FRAME_MS: u64 = 100;
