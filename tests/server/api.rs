@@ -65,6 +65,9 @@ fn znodes_are_stored_and_read() {
         check(server, request, headers, body, code)
     };
     at("PUT /api/v1/znodes/app/db", &[], b"one", 404);
+    let too_deep = format!("PUT /api/v1/znodes{}?parents", "/deep".repeat(1_025));
+    at(&too_deep, &[], b"", 400);
+    at("GET /api/v1/znodes/deep", &[], b"", 404);
     let made = at("PUT /api/v1/znodes/app/db?parents", &[], b"one", 201);
     assert!(made.head.contains("etag: \"0\""), "{}", made.head);
     let shown = at("GET /api/v1/znodes/app/db", &[], b"", 200);

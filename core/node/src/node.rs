@@ -205,7 +205,7 @@ impl Node {
             renewals: Renewals::default(),
             expiry: Expiry::default(),
             levels: Levels::new(incarnation),
-            cleaning: Cleaning::new(now),
+            cleaning: Cleaning::new(now + config.container_check),
             members: Members::default(),
             admin: PendingAdmin::default(),
             transfers: Transfers::default(),
@@ -570,7 +570,7 @@ impl Node {
             let sessions = replica.machine.sessions();
             replica.deadlines.reset_all(replica.now, sessions);
         }
-        self.cleaning = Cleaning::new(replica.now + replica.config.container_check);
+        self.cleaning.restart(replica);
         if !replica.machine.initialised() {
             // A new leader is never too busy: only its no-op entry is uncommitted.
             replica.propose(&LogCommand::Init {

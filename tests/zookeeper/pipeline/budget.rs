@@ -174,6 +174,21 @@ fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
     assert_eq!(metric(&member.http, "sessions"), Some(12));
 }
 
+/// ZooKeeper's C client sends nothing while a request is unanswered.
+#[test]
+fn a_silent_client_gets_a_pong_while_its_read_waits() {
+    let (cluster, _) = start(&[]);
+    let member = cluster.member(0);
+    let _stalled = stalled_readers(&cluster, 40);
+    let waiting = || metric(&member.http, WAITING);
+    wait_until("reads wait", waiting, |count| *count >= Some(30));
+
+    let wire = Wire::over(narrow(&member.zk), &member.zk).unwrap();
+    let mut client = Client::over(wire, 4_000);
+    client.wire.send(&get(1));
+    assert_eq!(client.answer(op::PING).xid, -2);
+}
+
 #[test]
 fn stalled_requests_are_limited_and_make_room_for_others() {
     const EACH: usize = 15;

@@ -26,6 +26,8 @@ use crate::wire::{self, WireError};
 
 /// Work of this [cost](Machine::cost) can take a noticeable part of an election timeout.
 const HIGH_COST: u64 = 2_000;
+/// Events grow with the watchers, and the driver must pass them on before more are made.
+const OUTPUTS_PER_COST: u64 = 8;
 /// About twice as long as one unit of cost takes with long paths, cache misses and a watch.
 const TIME_PER_COST: Span = Span(25);
 
@@ -43,6 +45,7 @@ impl Node {
         }
         let (mut in_a_row, mut prefetched, mut work) = (0, 0, 0_u64);
         let hashed_before = self.replica.machine.hashing_cost();
+        let outputs_before = self.replica.out.len();
         let mut entries = SharedEntries::default();
         while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
             let index = self.replica.applied.index.next();
@@ -51,7 +54,9 @@ impl Node {
                 .machine
                 .hashing_cost()
                 .saturating_sub(hashed_before);
-            if work.max(hashed) >= HIGH_COST && self.may_pause_before(index) {
+            let outputs = self.replica.out.len().saturating_sub(outputs_before) as u64;
+            let done = work.max(hashed).max(outputs / OUTPUTS_PER_COST);
+            if done >= HIGH_COST && self.may_pause_before(index) {
                 self.applies_later = true;
                 return;
             }

@@ -28,6 +28,8 @@ pub enum RefusalCause {
     MemoryFull,
     /// The ACL that a new znode would inherit locks its creator out, or is too long.
     InheritedAcl,
+    /// The `auth` entries of the write's ACLs would expand to too many bytes.
+    AclTooLong,
 }
 
 impl RefusalCause {
@@ -42,7 +44,7 @@ impl RefusalCause {
             | Self::ReplyTooLong => Error::QuotaExceeded,
             Self::RateLimit | Self::Busy => Error::ThrottledOp,
             Self::Mirror => Error::NotReadOnly,
-            Self::InheritedAcl => Error::InvalidAcl,
+            Self::InheritedAcl | Self::AclTooLong => Error::InvalidAcl,
         }
     }
 

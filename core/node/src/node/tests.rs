@@ -2,6 +2,7 @@
 //! each connection, in the order in which they go out.
 
 mod applying;
+mod cost;
 mod flow;
 mod imported;
 mod logins;

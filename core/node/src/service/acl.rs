@@ -14,6 +14,9 @@ use crate::request::{Acl, Error, Identity};
 /// The scheme of the identity that passes every check. No list can name this scheme.
 pub const SUPER: &str = "super";
 
+/// What an entry takes beside its scheme and its ID, in ZooKeeper's encoding.
+const ENTRY_BYTES: usize = 12;
+
 /// Checks a list and returns the form that is stored: without duplicates, and with an `auth` entry replaced
 /// by one entry for each authenticated identity of the client.
 ///
@@ -43,6 +46,23 @@ pub fn stored(list: &[Acl], ids: &[Identity]) -> Result<Vec<Acl>, Error> {
         true => Err(Error::InvalidAcl),
         false => Ok(stored),
     }
+}
+
+/// At most how many bytes the `auth` entries of these lists become, once they are [`stored`].
+pub(crate) fn expanded_bytes<'a>(
+    lists: impl Iterator<Item = &'a [Acl]>,
+    ids: &[Identity],
+) -> usize {
+    let entries = lists
+        .flatten()
+        .filter(|entry| entry.scheme == "auth")
+        .count();
+    if entries == 0 {
+        return 0;
+    }
+    let proved = ids.iter().filter(|id| is_proved(id));
+    let bytes = proved.map(|id| ENTRY_BYTES + id.scheme.len() + id.id.len());
+    entries.saturating_mul(bytes.sum())
 }
 
 /// Whether the list equals `[Acl::open()]`, which would take two allocations to build.

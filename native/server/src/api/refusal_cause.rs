@@ -55,6 +55,11 @@ pub(crate) fn of_request(node: &NodeHandle, cause: RefusalCause) -> Option<Strin
                 "the server has too many writes waiting to be committed: try again later".into()
             }
             RefusalCause::Mirror => MIRROR.into(),
+            RefusalCause::AclTooLong => {
+                "each `auth` entry stands for all of this client's logins, and those of this write \
+                 would take more than 4 MiB: use fewer entries or logins"
+                    .into()
+            }
             RefusalCause::InheritedAcl => {
                 "the new znode would inherit its parent's ACL, which would not let this client read \
                  it, or is too long: log in, or name an ACL"

@@ -230,9 +230,15 @@ impl Shared {
 }
 
 impl Queues {
-    /// Takes inputs of clients for a step, `most` at most.
+    /// Takes inputs of clients for a step, until their weight reaches `most`.
     pub(super) fn take_clients(&mut self, most: usize, inputs: &mut Vec<NodeInput>) -> usize {
-        let count = self.clients.len().min(most);
+        let mut weight = 0;
+        let taken = self.clients.iter().take_while(|input| {
+            let has_room = weight < most;
+            weight += input.weight();
+            has_room
+        });
+        let count = taken.count();
         inputs.extend(self.clients.drain(..count));
         self.stepped += count as u64;
         self.since = None;

@@ -5,7 +5,7 @@ use bytes::{Bytes, BytesMut};
 use super::tree_limit::Growth;
 use crate::base::id::{Index, SessionId};
 use crate::node::access::Identities;
-use crate::request::Op;
+use crate::request::{Acl, Op};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::service::tree::Tree;
 use crate::wire;
@@ -36,6 +36,21 @@ impl WriteRequest {
             | Op::CheckNotExists { .. }
             | Op::RemoveRecursive { .. }
             | Op::Invalid => false,
+        })
+    }
+
+    /// The ACLs that it would store.
+    pub(super) fn acls(&self) -> impl Iterator<Item = &[Acl]> {
+        self.operations().iter().filter_map(|op| match op {
+            Op::Create { acl, .. } | Op::CreateIfNotExists { acl, .. } | Op::SetAcl { acl, .. } => {
+                Some(&acl[..])
+            }
+            Op::SetData { .. }
+            | Op::Delete { .. }
+            | Op::Check { .. }
+            | Op::CheckNotExists { .. }
+            | Op::RemoveRecursive { .. }
+            | Op::Invalid => None,
         })
     }
 

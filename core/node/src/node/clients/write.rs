@@ -17,10 +17,14 @@ use crate::node::cause::{CloseCause, Failure, RefusalCause};
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::request::{Error, Reconfig, Reply, Response};
+use crate::service::acl;
 use crate::service::command::WriteRequest;
 
 /// Bytes that a command has beside the request and the identities.
 const BESIDE_REQUEST: usize = 256;
+/// What the `auth` entries of one write may become. Each stands for all of the client's identities,
+/// so a short request could otherwise fill the memory of every member.
+const EXPANDED_ACL_BYTES: usize = 4 << 20;
 /// Servers that one request can have identified.
 const NEW_MEMBERS: usize = 8;
 
@@ -209,6 +213,9 @@ impl Clients {
             }
         }
         let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
+        if acl::expanded_bytes(request.acls(), client.ids.all()) > EXPANDED_ACL_BYTES {
+            return Err(RefusalCause::AclTooLong.into());
+        }
         let number = client.numbered + 1;
         let beside = client.ids.encoded().len() + BESIDE_REQUEST;
         let command = request.encode((session, epoch, number), &client.ids, &mut self.room);

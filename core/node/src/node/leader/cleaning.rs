@@ -47,6 +47,12 @@ impl Cleaning {
         Self { due, round: None }
     }
 
+    /// Forgets the round of an earlier term. The timer keeps running, or else frequent elections
+    /// would postpone the cleaning for good.
+    pub(in crate::node) fn restart(&mut self, replica: &Replica) {
+        *self = Self::new(self.due.min(replica.now + replica.config.container_check));
+    }
+
     /// When the leader looks at the next slice. A leader that may not propose yet sets no timer: the event that allows
     /// it causes a step anyway.
     pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
@@ -131,6 +137,18 @@ mod tests {
             alone.pass(1_000);
             assert!(expirables(&alone) <= 2_500, "in second {second}");
         }
+    }
+
+    #[test]
+    fn elections_do_not_postpone_the_cleaning() {
+        let mut alone = Alone::with(|config| config.container_check = Span::from_ms(3_000));
+        let (conn, ..) = alone.open();
+        alone.ask(conn, write("create -t 500 /a")).unwrap();
+        for _ in 0..4 {
+            alone.pass(1_000);
+            alone.node_mut().begin_leadership();
+        }
+        assert_eq!(expirables(&alone), 0);
     }
 
     /// A leader with twenty slices of expired znodes, at the time of its first check.

@@ -17,6 +17,9 @@ pub(in crate::node) const LATE: Span = Span::from_ms(100);
 
 /// The most encoded bytes of one session in the command that lets it expire.
 const SESSION_BYTES: usize = 30;
+/// The ephemeral znodes after which one entry takes no further session. Each deletion is an event
+/// for every watcher, and an entry is applied in one piece.
+const EPHEMERALS: usize = 64;
 
 #[derive(Clone, Default)]
 pub(in crate::node) struct Expiry {
@@ -39,8 +42,7 @@ impl Expiry {
             }
             // A session may have been touched while the round was under way.
             let mut sessions = overdue(sessions, replica);
-            let most = (replica.own_bytes() / SESSION_BYTES).max(1);
-            let later = sessions.split_off(most.min(sessions.len()));
+            let later = sessions.split_off(first_batch(&sessions, replica));
             // A leader that is busy tries again at the next step.
             if sessions.is_empty() || replica.propose(&replica.expire(&sessions)) {
                 let later: Vec<SessionId> = later.into_iter().map(|(id, _)| id).collect();
@@ -81,6 +83,18 @@ impl Expiry {
             _ => Time::NEVER,
         }
     }
+}
+
+/// How many of these sessions one entry ends. A single one is never split.
+fn first_batch(sessions: &[(SessionId, Index)], replica: &Replica) -> usize {
+    let most = (replica.own_bytes() / SESSION_BYTES).max(1);
+    let mut ephemerals = 0;
+    let batch = sessions.iter().take(most).take_while(|(session, _)| {
+        let has_room = ephemerals < EPHEMERALS;
+        ephemerals += replica.machine.tree().ephemeral_count_of(*session);
+        has_room
+    });
+    batch.count()
 }
 
 /// Those of the sessions that are overdue, with their epochs.

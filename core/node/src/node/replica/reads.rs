@@ -74,14 +74,16 @@ impl Replica {
     }
 
     fn may_explain(&self, path: &str, ids: &[Identity]) -> Result<(), Error> {
-        let mut at = path;
-        loop {
-            match self.machine.open_znode(at, Acl::READ, ids) {
-                Err(Error::NoNode) if at == "/" => return Ok(()),
-                Err(Error::NoNode) => at = path::parent(at),
-                found => return found.map(drop),
-            }
-        }
+        // A lookup reads the whole path, so trying each ancestor would take quadratic time.
+        let ends = path.match_indices('/').map(|(end, _)| end.max(1));
+        let ends = Vec::from_iter(ends.chain([path.len()]));
+        let existing = ends.partition_point(|end| self.machine.tree().get(&path[..*end]).is_some());
+        let Some(end) = ends[..existing].last() else {
+            return Ok(());
+        };
+        self.machine
+            .open_znode(&path[..*end], Acl::READ, ids)
+            .map(drop)
     }
 
     fn session_status(&self, id: SessionId) -> SessionStatus {

@@ -126,6 +126,7 @@ pub(super) async fn run(
         stage: Stage::Fresh,
         sasl: Sasl::NEW,
         limit: Some(Box::pin(tokio::time::sleep(login))),
+        pong_timer: None,
         marks: VecDeque::new(),
         seen: Index(0),
         held: None,
@@ -175,6 +176,8 @@ struct Connection {
     sasl: Sasl,
     /// Ends a handshake that takes too long, and a closing connection whose client takes no more bytes.
     limit: Option<Pin<Box<Sleep>>>,
+    /// When a client whose read waits gets a pong that it has not asked for.
+    pong_timer: Option<Pin<Box<Sleep>>>,
     /// For each read that brought packets: the count of replies that answers all of them, and the time of the read.
     marks: VecDeque<(u64, Instant)>,
     /// The highest zxid that the client had seen when it connected.

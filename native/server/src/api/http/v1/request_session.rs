@@ -102,6 +102,12 @@ impl Visit {
         Ok(visit)
     }
 
+    /// The greatest number of elements in the path of a znode.
+    pub(in crate::api::http) fn max_depth(&self) -> usize {
+        self.node
+            .with_view(|view| view.settings().max_depth as usize)
+    }
+
     /// Sends a request and waits for its reply.
     pub(in crate::api::http) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
         let is_connect = matches!(request, Request::Connect(_));

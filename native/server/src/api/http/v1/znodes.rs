@@ -218,6 +218,10 @@ fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
 
 /// Creates the missing parents of a znode.
 async fn create_parents(visit: &mut Visit, path: &str) -> Result<(), Refusal> {
+    // The parents would stay after the znode itself is refused.
+    if otterkeeper_node::service::path::depth(path) > visit.max_depth() {
+        return Err(Refusal::of(Error::BadArguments, path));
+    }
     let parent = otterkeeper_node::service::path::parent(path);
     let found = visit
         .call(Request::Read(Read::new(ReadKind::Exists, parent)))

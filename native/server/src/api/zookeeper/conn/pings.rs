@@ -6,6 +6,7 @@ use core::time::Duration;
 
 use bytes::BytesMut;
 use otterkeeper_node::request::Request;
+use tokio::time::sleep;
 
 use super::{Connection, End, READ_BYTES, Stage};
 use crate::api::zookeeper::decode::op;
@@ -31,7 +32,7 @@ impl Connection {
         let (Stage::Open(id), true) = (self.stage, is_idle) else {
             return Ok(false);
         };
-        if take_ping(&mut self.rest) || self.is_about_to_time_out() {
+        if take_ping(&mut self.rest) || self.is_about_to_time_out(cx) {
             self.out.borrow_mut().window.ask(0, None);
             let tag = Tag::Packet {
                 xid: PING_XID,
@@ -52,13 +53,16 @@ impl Connection {
         Ok(read?.is_ready())
     }
 
-    /// A client that keeps sending requests sends no pings, but gives up after two thirds of its
-    /// timeout without a packet.
-    fn is_about_to_time_out(&self) -> bool {
+    /// A client gives up after two thirds of its timeout without a packet. Yet one that keeps
+    /// sending requests sends no pings, nor does the C client while a request is unanswered.
+    fn is_about_to_time_out(&mut self, cx: &mut Context<'_>) -> bool {
         let out = self.out.borrow();
-        let silence = out.written.and_then(|at| at.elapsed().ok());
-        let limit = Duration::from_millis(out.session.1.into()) / 2;
-        !self.rest.is_empty() && silence.is_some_and(|silence| silence >= limit)
+        let Some(silence) = out.written.and_then(|at| at.elapsed().ok()) else {
+            return false;
+        };
+        let left = (Duration::from_millis(out.session.1.into()) / 2).saturating_sub(silence);
+        let timer = self.pong_timer.insert(Box::pin(sleep(left)));
+        left.is_zero() || timer.as_mut().poll(cx).is_ready()
     }
 }
 
