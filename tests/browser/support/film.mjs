@@ -8,6 +8,8 @@ const { PNG } = require(process.env.OTTERKEEPER_PNGJS);
 const FRAME_MS = 100;
 /** The palette's last entry, for pixels that stay as they are. */
 const SAME = 127;
+/** More would take the README's loop beyond its size. */
+const COLOURS = 96;
 
 /** Runs in the page before it loads: frames and CSS animations then wait for `nextFrame`. */
 export function stopClock() {
@@ -56,7 +58,7 @@ export class Film {
   /** @returns {Uint8Array} A loop in which each frame has only the pixels that changed. */
   gif() {
     const samples = this.frames.filter((_, place) => place % 20 === 0).map((it) => PNG.sync.read(it).data);
-    const colours = quantize(new Uint8Array(Buffer.concat(samples)), SAME);
+    const colours = quantize(new Uint8Array(Buffer.concat(samples)), COLOURS);
     const palette = Array.from({ length: SAME + 1 }, (_, place) => colours[place] ?? [0, 0, 0]);
     const encoder = GIFEncoder();
     let before;
