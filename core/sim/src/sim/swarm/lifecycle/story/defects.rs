@@ -17,14 +17,14 @@ impl World {
     pub(super) fn lose_directory(&mut self) -> Flow {
         self.name("a lost directory");
         let id = self.pick(&self.voters());
+        // The disk still finishes the writes that it has begun, however slow it is.
+        let begun = self.view(id).ok_or(Over)?.last().index;
         self.report_directory(id, true)?;
-        // Writes that the disk had begun are still acknowledged.
         self.pass(Span::from_ms(500))?;
-        let durable = self.view(id).ok_or(Over)?.durable();
         self.demand_write("a member has lost its directory")?;
         self.pass(Span::from_ms(1_000))?;
         let view = self.view(id).ok_or(Over)?;
-        if view.durable() > durable || view.outage().is_none() || view.should_reload() {
+        if view.durable() > begun || view.outage().is_none() || view.should_reload() {
             let text = format!("server {id} carries on without its directory");
             self.breach(Property::NoLostWrite, text);
         }
