@@ -1,6 +1,7 @@
 //! The core in virtual time, without processes: stories, random clusters, planted bugs, fuzzing and memory use.
 
 mod allocations;
+mod cost;
 mod decoder_memory;
 mod explore;
 mod export;
@@ -17,6 +18,7 @@ mod replay;
 mod reserve;
 mod script;
 mod shipped;
+mod silence;
 mod slow_replies;
 mod swarm;
 mod tree_size;

@@ -1,6 +1,6 @@
 //! What a write costs a cluster of three: batches of 200-byte writes to random znodes, from the request to the reply, with
 //! every message between members encoded and decoded. Also a single ack, of nothing new and of a batch. Run it with
-//! `cargo bench -p otterkeeper-core`. The items are writes, and a last table shows allocations.
+//! `cargo bench --bench step`. The items are writes, and a last table shows allocations.
 //!
 //! The work in [`fixed_rounds`] is the same in every run, so its instructions can be counted.
 

@@ -22,7 +22,7 @@ use otterkeeper_core::request::{Acl, Op, Reply, Response};
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
-use otterkeeper_node::service::command::{LogCommand, Origin, WriteRequest};
+use otterkeeper_node::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_tests::counting::peak_bytes;
 
@@ -110,8 +110,8 @@ fn golden_bytes_altered_do_no_harm() {
             let mut other_version = sample.to_vec();
             other_version[0] = 2;
             if kind.name == "part" {
-                // Versions 2 to 4 exist, and must have an item that needs them.
-                for _ in 2..=4 {
+                // Versions 2 to 5 exist, and must have an item that needs them.
+                for _ in 2..=5 {
                     assert_eq!(try_bytes(&kind, &other_version), Err(WireError::Malformed));
                     other_version[0] += 1;
                 }
@@ -212,6 +212,34 @@ fn ending_a_session_has_its_own_version() {
         }
     ));
     assert_eq!(wire::encode_log_command(&command), bytes[..]);
+}
+
+#[test]
+fn marks_of_silence_have_their_own_version() {
+    let (session, epoch) = (SessionId(9), Index(11));
+    let idle = IdleSession {
+        session,
+        epoch,
+        ms: 300,
+    };
+    for (bytes, command) in [
+        (
+            &[4, 0, 1, 9, 11, 0xAC, 2, 7][..],
+            LogCommand::MarkSilent {
+                sessions: vec![idle],
+                calm_ms: 7,
+            },
+        ),
+        (
+            &[4, 1, 1, 9],
+            LogCommand::MarkHeard {
+                sessions: vec![session],
+            },
+        ),
+    ] {
+        assert_eq!(wire::encode_log_command(&command), bytes);
+        assert_eq!(wire::decode_log_command(bytes), Ok(command));
+    }
 }
 
 #[test]

@@ -1,16 +1,20 @@
-//! A faulty link on loopback: a relay that can delay or hold back each direction, and be closed.
+//! A faulty link on loopback: a relay that can delay, limit or hold back each direction, and close.
 
 use core::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use core::time::Duration;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex, Weak, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 use std::thread::{sleep, spawn};
 use std::time::Instant;
 
 use crate::random;
 
 const PIECE_BYTES: usize = 256 << 10;
+/// On a limited link, pieces are small, so that they arrive steadily.
+const LIMITED_PIECE_BYTES: usize = 8 << 10;
+/// How much unused time a limited link may make up for, because sleeps are not exact.
+const BURST: Duration = Duration::from_millis(10);
 /// Pieces in flight in one direction, more than any sender's window needs.
 const PIECES: usize = 1_024;
 /// How often a cut connection checks whether the cut is over.
@@ -27,6 +31,14 @@ pub struct Direction {
     loss_percent: AtomicU32,
     connections: AtomicU32,
     held: AtomicU64,
+    carried: AtomicU64,
+    limit: Mutex<Option<Limit>>,
+}
+
+struct Limit {
+    bytes_per_second: f64,
+    /// When everything that was read so far has been transmitted.
+    free_at: Instant,
 }
 
 /// Holds back a direction's bytes until it is dropped.
@@ -49,6 +61,19 @@ impl Direction {
         self.loss_percent.store(percent, Relaxed);
     }
 
+    /// Limits the bytes per second of all its connections together.
+    pub fn set_rate(&self, bytes_per_second: Option<u32>) {
+        *self.limit() = bytes_per_second.map(|rate| Limit {
+            bytes_per_second: rate.into(),
+            free_at: Instant::now(),
+        });
+    }
+
+    /// How many bytes it has accepted from its senders.
+    pub fn carried(&self) -> u64 {
+        self.carried.load(Relaxed)
+    }
+
     /// How many open connections use it.
     pub fn connections(&self) -> u32 {
         self.connections.load(Relaxed)
@@ -57,6 +82,30 @@ impl Direction {
     /// How many pieces have waited because of a cut or a loss.
     pub fn held(&self) -> u64 {
         self.held.load(Relaxed)
+    }
+
+    fn limit(&self) -> MutexGuard<'_, Option<Limit>> {
+        self.limit.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads a piece, no faster than the limit, so that a backlog stays at the sender.
+    fn read(&self, mut from: &TcpStream, piece: &mut [u8]) -> io::Result<usize> {
+        let is_limited = self.limit().is_some();
+        let room = if is_limited {
+            LIMITED_PIECE_BYTES
+        } else {
+            PIECE_BYTES
+        };
+        let length = from.read(&mut piece[..room])?;
+        let now = Instant::now();
+        let wait = self.limit().as_mut().map(|limit| {
+            let busy = Duration::from_secs_f64(length as f64 / limit.bytes_per_second);
+            limit.free_at = limit.free_at.max(now - BURST) + busy;
+            limit.free_at.saturating_duration_since(now)
+        });
+        sleep(wait.unwrap_or_default());
+        self.carried.fetch_add(length as u64, Relaxed);
+        Ok(length)
     }
 
     fn is_cut(&self) -> bool {
@@ -203,9 +252,10 @@ fn reach(target: &str) -> io::Result<TcpStream> {
 fn carry(from: Arc<TcpStream>, to: Arc<TcpStream>, direction: Arc<Direction>) {
     let _ = to.set_nodelay(true);
     let (sender, pieces) = mpsc::sync_channel(PIECES);
+    let inbound = Arc::clone(&direction);
     spawn(move || {
         let mut piece = vec![0; PIECE_BYTES];
-        while let Ok(length @ 1..) = (&*from).read(&mut piece)
+        while let Ok(length @ 1..) = inbound.read(&from, &mut piece)
             && sender
                 .send((Instant::now(), piece[..length].to_vec()))
                 .is_ok()
@@ -223,4 +273,29 @@ fn carry(from: Arc<TcpStream>, to: Arc<TcpStream>, direction: Arc<Direction>) {
         direction.connections.fetch_sub(1, Relaxed);
         to.shutdown(Shutdown::Both)
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_share_a_limited_direction() {
+        let target = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = target.local_addr().unwrap().to_string();
+        let there = Arc::<Direction>::default();
+        there.set_rate(Some(100_000));
+        let directions = [Arc::clone(&there), Arc::default()];
+        let relay = Relay::routed("127.0.0.1:0", &address, move |_| Some(directions.clone()));
+        let (relay, started) = (relay.unwrap(), Instant::now());
+        for _ in 0..2 {
+            let mut sender = TcpStream::connect(&relay.address).unwrap();
+            sender.write_all(&[0; 10_000]).unwrap();
+        }
+        for receiver in target.incoming().take(2) {
+            receiver.unwrap().read_exact(&mut [0; 10_000]).unwrap();
+        }
+        assert!(started.elapsed() >= Duration::from_millis(200) - BURST);
+        assert_eq!(there.carried(), 20_000);
+    }
 }

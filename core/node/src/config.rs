@@ -38,11 +38,14 @@ const OUTAGE_GRACE: Span = Span::from_ms(10_000);
 
 /// The newest feature level that this version supports.
 // See docs/design-rules.md#feature-levels.
-pub const FEATURE_LEVEL: u32 = 5;
+pub const FEATURE_LEVEL: u32 = 6;
 
 /// The feature level to which a leader raises older data by itself: the [`FEATURE_LEVEL`] of the
 /// previous release. Every peer must support it, and no cluster is founded below it.
 pub const OLDEST_LEVEL: u32 = 5;
+
+/// The feature level from which a session's silence carries over to the next leader.
+pub(crate) const SILENCE_LEVEL: u32 = 6;
 
 /// The feature level from which new sessions get passwords that a copy of the data does not repeat.
 pub(crate) const SALTED_PASSWORDS_LEVEL: u32 = 5;
@@ -190,7 +193,7 @@ pub struct NodeConfig {
     pub session_max: Span,
     /// Whether this server answers reads while it has no leader, to clients that accept read-only servers.
     pub read_only_mode: bool,
-    /// Time between a leader's searches for empty containers and expired znodes.
+    /// Time between a leader's searches for empty containers.
     pub container_check: Span,
     /// Bytes of past changes that are kept, so that clients which reconnect get the watch events they missed.
     pub watch_history_bytes: u64,
@@ -232,7 +235,8 @@ pub struct NodeConfig {
     /// Whether the node emits `Note`s.
     pub notes: bool,
     /// Whether the node leaves out what costs a server too much at each write or read, and only simulations need: its
-    /// note, and the hash of the log in `Node::digest`. A lean node also frees old entries and snapshots as soon as it can.
+    /// note, and the hash of the log in `Node::digest`. A lean node also frees old entries and snapshots as soon as it can,
+    /// and marks silent sessions in the log.
     pub lean: bool,
     /// The planted bug of this node. It has no effect without the feature `planted`.
     pub planted: Option<Flaw>,
@@ -335,6 +339,22 @@ impl NodeConfig {
     #[must_use]
     pub fn request_limit(&self) -> u32 {
         self.request_bytes.min(MAX_REQUEST_BYTES)
+    }
+
+    /// The work after which one part of a step leaves the rest to the next step.
+    // See docs/design-rules.md#cost.
+    pub(crate) fn slice_cost(&self) -> u64 {
+        (self.append_bytes / 512).clamp(1, 2_048)
+    }
+
+    /// The most work for a client's write, which cannot be split. It grows with the longest request.
+    pub(crate) fn write_cost(&self) -> u64 {
+        16_000 * u64::from(self.request_limit()).div_ceil(1 << 20).max(1)
+    }
+
+    /// The longest time between a client's request and its member's report to the leader.
+    pub(crate) const fn report_interval(&self) -> Span {
+        Span(self.session_min.0 / 8)
     }
 
     /// How long a member may go without writing or applying what it should. After that it gives up any leadership and

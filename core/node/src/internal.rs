@@ -1,5 +1,7 @@
 //! Types that Otterkeeper's other crates need, but that `otterkeeper-core` does not export.
 
+#[cfg(feature = "test-cluster")]
+pub mod cost_table;
 #[cfg(any(test, feature = "test-cluster"))]
 pub mod test_cluster;
 

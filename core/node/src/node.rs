@@ -57,6 +57,7 @@ use self::leader::cleaning::Cleaning;
 use self::leader::expiry::{self, Expiry};
 use self::leader::forwarded::ForwardedStreams;
 use self::leader::levels::Levels;
+use self::leader::marking::Marking;
 use self::leader::member_change::Members;
 use self::leader::renewals::Renewals;
 use self::replica::Replica;
@@ -65,6 +66,7 @@ use self::replica::lag::Lag;
 use self::replica::lock_wait::LockWait;
 use self::replica::recent_changes::RecentChanges;
 use self::replica::reply_limit::ReplyLimit;
+use self::replica::silences::Silences;
 use self::snapshots::{Part, Snapshots};
 use self::transfers::Transfers;
 use crate::base::id::{ConnId, Index, LogId};
@@ -84,6 +86,9 @@ use crate::service::watch::history::History;
 use crate::wire::message::PeerMessage;
 use crate::wire::{self, WireError, snapshot::Rebuild};
 
+/// The slices of work that a step spends on inputs. Large batches of writes share their syncs.
+const INPUT_SLICES: u64 = 4;
+
 /// A member as one value that one task owns. A clone shares the memory that has not changed since.
 #[derive(Clone)]
 pub struct Node {
@@ -92,6 +97,7 @@ pub struct Node {
     forwarded: ForwardedStreams,
     renewals: Renewals,
     expiry: Expiry,
+    marking: Marking,
     levels: Levels,
     cleaning: Cleaning,
     members: Members,
@@ -204,8 +210,9 @@ impl Node {
             forwarded: ForwardedStreams::default(),
             renewals: Renewals::default(),
             expiry: Expiry::default(),
+            marking: Marking::default(),
             levels: Levels::new(incarnation),
-            cleaning: Cleaning::new(now + config.container_check),
+            cleaning: Cleaning::new(now, &config),
             members: Members::default(),
             admin: PendingAdmin::default(),
             transfers: Transfers::default(),
@@ -230,6 +237,7 @@ impl Node {
                 recent_changes: RecentChanges::new(applied.index, config.explain_bytes),
                 leads: None,
                 deadlines: Deadlines::new(),
+                silences: Silences::new(now),
                 known_identities: KnownIdentities::default(),
                 lag: Lag::default(),
                 reply_limit: ReplyLimit::default(),
@@ -239,6 +247,7 @@ impl Node {
                 has_lost_directory: false,
                 halted: false,
                 out: Vec::new(),
+                spent: 0,
                 config,
             },
         })
@@ -281,15 +290,33 @@ impl Node {
         inputs: impl IntoIterator<Item = NodeInput>,
         out: &mut Vec<NodeOutput>,
     ) {
+        self.handle_bounded(now, inputs, &mut core::iter::empty(), out);
+    }
+
+    /// Like [`Node::handle`], but after `inputs` it takes as many of `waiting` as fit into one
+    /// step. Returns the step's work.
+    // See docs/design-rules.md#cost.
+    #[doc(hidden)]
+    pub fn handle_bounded(
+        &mut self,
+        now: Time,
+        inputs: impl IntoIterator<Item = NodeInput>,
+        waiting: &mut dyn Iterator<Item = NodeInput>,
+        out: &mut Vec<NodeOutput>,
+    ) -> u64 {
         if self.replica.halted {
-            return;
+            return 0;
         }
         mem::swap(&mut self.replica.out, out);
         let mut effects = mem::take(&mut self.effects);
+        let work_before = self.replica.work();
 
         self.begin_step(now);
         // Before the timers, so that a heartbeat that has arrived prevents an election.
-        self.receive_inputs(inputs, &mut effects);
+        for input in inputs {
+            self.receive_input(input, &mut effects);
+        }
+        self.receive_waiting(waiting, &mut effects);
         self.fire_timers(&mut effects);
         // Before any proposal, because a leader's duties depend on the newest state.
         self.catch_up(now, &mut effects);
@@ -304,25 +331,40 @@ impl Node {
         self.withhold_from_lost_directory();
 
         self.effects = effects;
+        let work = self.replica.work().saturating_sub(work_before);
         mem::swap(&mut self.replica.out, out);
+        work
     }
 
     fn begin_step(&mut self, now: Time) {
         self.clients.begin_step(&self.replica);
         // This needs the time of the previous step.
         self.forgive_lateness(now);
+        self.replica.silences.pass(now.since(self.replica.now));
         self.replica.now = self.replica.now.max(now);
     }
 
-    fn receive_inputs(
+    fn receive_input(&mut self, input: NodeInput, effects: &mut Vec<Effect>) {
+        self.take(input, effects);
+        // The next input may depend on them, as a snapshot's part does on its offer.
+        self.carry_out(effects);
+    }
+
+    fn receive_waiting(
         &mut self,
-        inputs: impl IntoIterator<Item = NodeInput>,
+        waiting: &mut dyn Iterator<Item = NodeInput>,
         effects: &mut Vec<Effect>,
     ) {
-        for input in inputs {
-            self.take(input, effects);
-            // The next input may depend on them, as a snapshot's part does on its offer.
-            self.carry_out(effects);
+        let limit = self.replica.work() + INPUT_SLICES * self.replica.config.slice_cost();
+        while self.replica.work() < limit
+            && !self.clients.is_matching()
+            && let Some(input) = waiting.next()
+        {
+            self.replica.spent += match &input {
+                NodeInput::Client { request, .. } => self.replica.machine.cost_of_request(request),
+                _ => 1,
+            };
+            self.receive_input(input, effects);
         }
     }
 
@@ -345,6 +387,7 @@ impl Node {
 
     /// Proposes expiries, membership changes and feature levels.
     fn do_leader_duties(&mut self, effects: &mut Vec<Effect>) {
+        self.replica.count_silences();
         self.lead();
         self.replica.follow_lock_wait();
         self.members
@@ -387,8 +430,9 @@ impl Node {
         while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
             self.send(to, answer, effects);
         }
-        // No output may follow this, or it could reach a client whose lease has ended.
+        // No other output may follow, or it could reach a client whose lease has ended.
         self.clients.hold_unleased(&mut self.replica);
+        self.clients.drain_backlogs(&mut self.replica);
     }
 
     /// The latest moment by which `handle` must be called again, even with no inputs.
@@ -415,6 +459,7 @@ impl Node {
             .min(self.snapshots.deadline(replica))
             .min(self.members.deadline(replica))
             .min(replica.lock_wait_deadline())
+            .min(replica.silences.deadline(replica.now))
             .min(self.levels.deadline())
             .min(self.cleaning.deadline(replica))
             .min(self.expiry.deadline(replica))
@@ -453,6 +498,13 @@ impl Node {
     /// the next step, and holds back the connection's later outputs until it has sent it.
     pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
         self.clients.take_deferred(conn)
+    }
+
+    /// Asks, of each connection with a backlog of events, whether its socket is still full. Such a
+    /// connection gets no more of them in the next step.
+    #[doc(hidden)]
+    pub fn report_congestion(&mut self, is_congested: impl FnMut(ConnId) -> bool) {
+        self.clients.report_congestion(is_congested);
     }
 
     /// Hash of the replicated state and of the protocol's state. It is the same on every target.
@@ -551,11 +603,13 @@ impl Node {
             self.expiry.restart();
             self.forwarded.clear();
             self.renewals.clear();
+            replica.silences.restart_term();
             if term.is_some() {
                 self.begin_leadership();
             }
         }
         if self.replica.serves_as_leader() {
+            self.marking.step(&mut self.replica);
             if let Some(command) = self.expiry.step(&mut self.replica) {
                 self.apply(self.replica.applied.index, &command);
             }
@@ -565,12 +619,13 @@ impl Node {
 
     fn begin_leadership(&mut self) {
         let replica = &mut self.replica;
-        // Every session gets its full timeout, so that none expires because of an election.
+        // Every session gets its full timeout, so that none expires because of an election. Marks
+        // shorten it once the entries of earlier leaders are applied.
         if !replica.config.has(Flaw::DeadlinesOutliveLeadership) {
             let sessions = replica.machine.sessions();
             replica.deadlines.reset_all(replica.now, sessions);
         }
-        self.cleaning.restart(replica);
+        self.cleaning.restart();
         if !replica.machine.initialised() {
             // A new leader is never too busy: only its no-op entry is uncommitted.
             replica.propose(&LogCommand::Init {

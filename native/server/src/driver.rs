@@ -24,6 +24,7 @@ mod traits;
 use core::cell::OnceCell;
 use core::convert::Infallible;
 use core::future::poll_fn;
+use core::iter;
 use core::task::Poll;
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -54,14 +55,14 @@ pub(crate) use self::traits::{Encoder, ListingEncoder};
 
 use self::builder::Builder;
 use self::delivery::Delivery;
-use self::handle::TOUCH_EVERY;
+use self::handle::{Client, TOUCH_EVERY};
 use crate::os::service_manager;
 use crate::telemetry::disconnections::DisconnectionLog;
 use crate::telemetry::durations::{COMMITS, LEADERLESS};
 use crate::telemetry::incidents::{Incident, note};
 use crate::telemetry::zookeeper_metrics::{COMMITTED, SNAPSHOTS_SENT};
 
-/// Inputs of one kind that go into one step; the rest waits for the next.
+/// Messages of peers that go into one step; the rest waits for the next.
 const INPUTS_PER_STEP: usize = 8_192;
 /// How often the sockets are polled while one step follows another without a pause.
 const POLL_EVERY: Duration = Duration::from_millis(5);
@@ -198,12 +199,21 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         self.clock.now()
     }
 
-    /// Passes the gathered inputs to the node, and records both for the flight recorder.
+    /// Passes the gathered inputs to the node, and as many of the clients' as it takes.
     fn step(&mut self, now: Time) {
         let shared = &self.handle.shared;
         shared.flight.receive(now, &self.inputs);
         let mut node = shared.node.borrow_mut();
-        node.handle(now, self.inputs.drain(..), &mut self.outputs);
+        let clients = shared.clients.borrow();
+        node.report_congestion(|conn| clients.get(&conn).is_some_and(Client::is_congested));
+        let mut queues = shared.queues.borrow_mut();
+        let before = queues.clients.len();
+        let mut waiting = iter::from_fn(|| queues.clients.pop_front());
+        node.handle_bounded(now, self.inputs.drain(..), &mut waiting, &mut self.outputs);
+        let taken = before - queues.clients.len();
+        queues.count_stepped(taken);
+        self.handle
+            .count(|counters| counters.requests += taken as u64);
         shared.flight.look(node.view());
     }
 
@@ -229,7 +239,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
         delays.record(due, now, || Span(timeout().0 / 2));
     }
 
-    /// Collects the inputs of the next step: the disk's first, then the peers', then the clients'.
+    /// Collects the inputs of the next step: the disk's first, then the peers'.
     fn gather(&mut self) {
         let shared = &*self.handle.shared;
         let written = shared.disk.last_written();
@@ -261,11 +271,9 @@ impl<S: Storage, N: Transport> Driver<S, N> {
             }
             self.inputs.push(NodeInput::Touched { conns });
         }
-        let requests = queues.take_clients(INPUTS_PER_STEP, &mut self.inputs);
         self.handle.count(|counters| {
             counters.steps += 1;
             counters.received += peers as u64;
-            counters.requests += requests as u64;
         });
     }
 

@@ -8,9 +8,9 @@ use mio::Token;
 use otterkeeper_rig::random;
 use otterkeeper_rig::wire::{Jute, Reader};
 
-use crate::Context;
 use crate::connection::Connection;
 use crate::timers::{Action, SESSION_TIMEOUT, Timers};
+use crate::{Context, Task};
 
 /// The pause between two writes, and before a failed request is repeated.
 const REQUEST_PAUSE: Duration = Duration::from_millis(10);
@@ -22,6 +22,7 @@ const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
 const PING: i32 = 11;
 const SET_WATCHES: i32 = 101;
+const SET_WATCHES_2: i32 = 105;
 const EVENT_XID: i32 = -1;
 const PING_XID: i32 = -2;
 const SET_WATCHES_XID: i32 = -8;
@@ -37,8 +38,12 @@ pub(crate) struct Client {
     password: Vec<u8>,
     zxid: i64,
     is_expired: bool,
-    has_znode: bool,
+    /// How many ephemeral znodes it has created, and whether those are all.
+    znodes: usize,
+    is_registered: bool,
     is_watching: bool,
+    /// Whether the server has yet to confirm its watches.
+    is_setting_watches: bool,
     /// When to send the next request; `None` while one is in flight, or there is nothing to ask.
     request_at: Option<Instant>,
     /// When the current write was first attempted.
@@ -56,15 +61,18 @@ impl Client {
             password: vec![0; 16],
             zxid: 0,
             is_expired: false,
-            has_znode: false,
+            znodes: 0,
+            is_registered: false,
             is_watching: false,
+            is_setting_watches: false,
             request_at: None,
             writing_since: None,
         }
     }
 
     pub(crate) fn is_connected(&self) -> bool {
-        !self.is_expired && self.has_znode && self.timers.is_connected()
+        let is_ready = self.is_registered && !self.is_setting_watches;
+        !self.is_expired && is_ready && self.timers.is_connected()
     }
 
     pub(crate) fn is_expired(&self) -> bool {
@@ -135,18 +143,51 @@ impl Client {
 
     fn request(&mut self, context: &Context, now: Instant) -> io::Result<()> {
         let path = Jute::default().text(context.options.path.as_bytes());
-        let (operation, body) = if !self.has_znode {
-            let path = format!("/sessions/{:x}", self.session);
+        let (operation, body) = if !self.is_registered {
+            let path = match self.znodes {
+                0 => format!("/sessions/{:x}", self.session),
+                index => format!(
+                    "{}/instance-{:x}-{index}",
+                    context.options.path, self.session
+                ),
+            };
             (CREATE, Jute::create(&path, b"", EPHEMERAL))
-        } else if context.options.writes {
+        } else if context.options.task == Task::Write {
             self.writing_since.get_or_insert(now);
             (SET_DATA, path.text(&[0; 100]).int(-1))
         } else if self.is_watching {
             return Ok(());
-        } else {
+        } else if context.options.task == Task::Read {
             (GET_DATA, path.bool(true))
+        } else {
+            return self.set_watches(context, now);
         };
         self.send(&Jute::request(operation, operation, &body.0), now)
+    }
+
+    /// Sets or restores all its watches with one request.
+    fn set_watches(&mut self, context: &Context, now: Instant) -> io::Result<()> {
+        let path = &context.options.path;
+        let paths = match context.options.task {
+            Task::WatchChildren(count) => {
+                let child = |index| format!("{path}/partition-{index:06}").into_bytes();
+                (0..count).map(child).collect()
+            }
+            _ => vec![path.clone().into_bytes()],
+        };
+        // The lists are for data, existence and children, and then for persistent watches, of which
+        // the recursive ones come last.
+        let head = Jute::default().long(self.zxid);
+        let (operation, body) = if context.options.task == Task::WatchRecursively {
+            (
+                SET_WATCHES_2,
+                head.int(0).int(0).int(0).int(0).texts(&paths),
+            )
+        } else {
+            (SET_WATCHES, head.texts(&paths).int(0).int(0))
+        };
+        (self.is_watching, self.is_setting_watches) = (true, true);
+        self.send(&Jute::request(SET_WATCHES_XID, operation, &body.0), now)
     }
 
     fn send(&mut self, frame: &Jute, now: Instant) -> io::Result<()> {
@@ -174,12 +215,7 @@ impl Client {
         self.timers.connected(now);
         self.request_at = Some(now);
         if self.is_watching {
-            let paths = [context.options.path.clone().into_bytes()];
-            let watches = Jute::default().long(self.zxid).texts(&paths).int(0).int(0);
-            self.send(
-                &Jute::request(SET_WATCHES_XID, SET_WATCHES, &watches.0),
-                now,
-            )?;
+            self.set_watches(context, now)?;
         }
         Ok(())
     }
@@ -197,16 +233,21 @@ impl Client {
         if xid != PING_XID && xid != EVENT_XID && zxid > 0 {
             self.zxid = zxid;
         }
+        if xid == SET_WATCHES_XID {
+            self.is_setting_watches = false;
+        }
         let totals = &mut context.totals;
         match (xid, error) {
             (PING_XID, _) | (SET_WATCHES_XID, 0) => {}
+            (EVENT_XID, _) if context.options.task != Task::Read => totals.events += 1,
             (EVENT_XID | SET_WATCHES_XID, _) => {
                 self.is_watching = false;
                 self.request_at = Some(now);
             }
             (CREATE, 0 | NODE_EXISTS) => {
-                self.has_znode = true;
-                context.registered += 1;
+                self.znodes += 1;
+                self.is_registered = self.znodes > context.options.ephemerals;
+                context.registered += usize::from(self.is_registered);
                 self.request_at = Some(now);
             }
             (GET_DATA, 0) => {
@@ -243,14 +284,15 @@ impl Client {
             self.log(context, &format!("not connected: {reason}"));
         }
         self.connection = None;
-        if self.request_at.take().is_some() && context.options.writes {
+        self.is_setting_watches = false;
+        if self.request_at.take().is_some() && context.options.task == Task::Write {
             self.writing_since.get_or_insert(now);
         }
         let servers = context.options.servers.len();
         self.timers.closed(now, servers, random::share());
         // A client stays at its assigned server until it has a session. Then every second one goes
         // through the list backwards, because Java's client shuffles it.
-        if self.has_znode {
+        if self.is_registered {
             let is_forward = self.token.0.is_multiple_of(2);
             self.server = (self.server + if is_forward { 1 } else { servers - 1 }) % servers;
         }

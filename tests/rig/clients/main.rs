@@ -1,9 +1,12 @@
 //! Many clients that behave like ZooKeeper's Java client, in one event loop.
 //!
-//! `clients SERVERS COUNTS PATH [write] [certificate=FILE] [bytes-per-second=N]`
+//! `clients SERVERS COUNTS PATH [write | recursive | children=N] [ephemerals=N] [certificate=FILE]
+//! [bytes-per-second=N]`
 //!
 //! `COUNTS` lists how many clients start at each server. Each creates an ephemeral znode below
-//! `/sessions`. It then watches `PATH` and reads it after each change, or keeps writing it.
+//! `/sessions`, and `ephemerals` more below `PATH`. It then watches `PATH` and reads it after each
+//! change, unless it keeps writing `PATH`, watches it recursively, or watches its `children`, which
+//! are named `partition-000000` and so on.
 //! All clients together read at most `bytes-per-second`, as if they shared a link.
 //!
 //! Each line of input is answered with the totals in JSON, and `reset` also clears them.
@@ -36,11 +39,21 @@ const READ_BYTES: usize = 32 << 10;
 const BURST: Duration = Duration::from_millis(10);
 const INPUT: Token = Token(usize::MAX);
 
+/// What each client does with the path.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Task {
+    Read,
+    Write,
+    WatchRecursively,
+    WatchChildren(usize),
+}
+
 struct Options {
     servers: Vec<SocketAddr>,
     counts: Vec<usize>,
     path: String,
-    writes: bool,
+    task: Task,
+    ephemerals: usize,
     tls: Option<Arc<rustls::ClientConfig>>,
     bytes_per_second: Option<f64>,
 }
@@ -60,13 +73,17 @@ impl Options {
                 .map(str::parse)
                 .collect::<Result<_, _>>()?,
             path: path.clone(),
-            writes: false,
+            task: Task::Read,
+            ephemerals: 0,
             tls: None,
             bytes_per_second: None,
         };
         for word in rest {
             match word.split_once('=') {
-                None if word == "write" => options.writes = true,
+                None if word == "write" => options.task = Task::Write,
+                None if word == "recursive" => options.task = Task::WatchRecursively,
+                Some(("children", count)) => options.task = Task::WatchChildren(count.parse()?),
+                Some(("ephemerals", count)) => options.ephemerals = count.parse()?,
                 Some(("certificate", file)) => options.tls = Some(connection::trusting(file)?),
                 Some(("bytes-per-second", rate)) => options.bytes_per_second = Some(rate.parse()?),
                 _ => return Err(format!("unknown option {word}").into()),
@@ -82,6 +99,8 @@ struct Totals {
     disconnects: usize,
     /// Successful reads or writes of the path.
     requests: usize,
+    /// Events of watches that are not followed by a read.
+    events: usize,
     longest_write: Duration,
 }
 
@@ -90,7 +109,7 @@ struct Context {
     options: Options,
     registry: Registry,
     totals: Totals,
-    /// How many clients have created their ephemeral znode.
+    /// How many clients have created their ephemeral znodes.
     registered: usize,
 }
 
@@ -199,12 +218,12 @@ impl EventLoop {
         let count = |test: fn(&Client) -> bool| self.clients.iter().filter(|c| test(c)).count();
         let (connected, expired) = (count(Client::is_connected), count(Client::is_expired));
         let totals = &self.context.totals;
-        let (disconnects, requests) = (totals.disconnects, totals.requests);
+        let (disconnects, requests, events) = (totals.disconnects, totals.requests, totals.events);
         let waits = self.clients.iter().filter_map(Client::write_wait);
         let longest = waits.fold(totals.longest_write, Duration::max).as_millis();
         format!(
             "{{\"connected\":{connected},\"expired\":{expired},\"disconnects\":{disconnects},\
-             \"requests\":{requests},\"longest_write_ms\":{longest}}}"
+             \"requests\":{requests},\"events\":{events},\"longest_write_ms\":{longest}}}"
         )
     }
 }

@@ -175,9 +175,9 @@ fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
 }
 
 /// ZooKeeper's C client sends nothing while a request is unanswered.
-#[test]
-fn a_silent_client_gets_a_pong_while_its_read_waits() {
-    let (cluster, _) = start(&[]);
+/// A client with a timeout of 4 s that has asked for the large znode behind stalled readers.
+fn behind_stalled_readers(flags: &[&str], check: impl FnOnce(&mut Client)) {
+    let (cluster, _) = start(flags);
     let member = cluster.member(0);
     let _stalled = stalled_readers(&cluster, 40);
     let waiting = || metric(&member.http, WAITING);
@@ -186,7 +186,19 @@ fn a_silent_client_gets_a_pong_while_its_read_waits() {
     let wire = Wire::over(narrow(&member.zk), &member.zk).unwrap();
     let mut client = Client::over(wire, 4_000);
     client.wire.send(&get(1));
-    assert_eq!(client.answer(op::PING).xid, -2);
+    check(&mut client);
+}
+
+#[test]
+fn a_silent_client_gets_a_pong_while_its_read_waits() {
+    behind_stalled_readers(&["--session-max-ms=4000"], |client| {
+        assert_eq!(client.answer(op::PING).xid, -2);
+    });
+}
+
+#[test]
+fn a_client_with_a_shorter_timeout_passes_stalled_readers() {
+    behind_stalled_readers(&[], |client| assert_eq!(client.answer(op::GET_DATA).xid, 1));
 }
 
 #[test]
@@ -353,7 +365,7 @@ fn one_reply_fits_the_budget_as_it_is_encoded() {
         let reply = ask_web(&mut socket, &request);
         assert_eq!(reply.contains("--memory-bytes"), !fits, "{path} {count}");
     }
-    for (count, error) in [(27, 0), (28, -125)] {
+    for (count, error) in [(9, 0), (10, -125)] {
         let header = |jute: Jute, kind, is_last| jute.int(kind).bool(is_last).int(-1);
         let read = |jute, _| header(jute, op::GET_DATA, false).text(b"/b").bool(false);
         let reads = (0..count).fold(Jute::default(), read);

@@ -550,6 +550,8 @@ pub(crate) fn command_label(command: &LogCommand) -> String {
             WriteRequest::Once(once) => typed_change(&once.change),
         },
         LogCommand::RaiseLevel { .. } => "raise-level".to_owned(),
+        LogCommand::MarkSilent { .. } => "silent".to_owned(),
+        LogCommand::MarkHeard { .. } => "heard".to_owned(),
         LogCommand::EndSession { .. } => "end-session".to_owned(),
     }
 }

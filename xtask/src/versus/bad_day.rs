@@ -10,13 +10,15 @@
 //!   otherwise on the follower.
 //!
 //! All sessions have a timeout of 30 s. Disconnects are counted by the clients, expired sessions
-//! also by their missing znodes, and elections by the leader's term or epoch.
+//! also by their missing znodes, and elections by the leader's term or epoch. Some rows also
+//! measure the recovery, which a second table shows.
 
 mod clients;
 mod diagnosis;
 mod faults;
 mod journal;
 mod outcome;
+mod recoveries;
 mod run;
 mod table;
 mod troubles;

@@ -230,6 +230,22 @@ impl Ensemble {
         self.members[at].kill();
     }
 
+    /// Kills a member, and deletes its data.
+    pub(super) fn wipe(&mut self, at: usize) -> Result<()> {
+        self.kill(at);
+        Ok(fs::remove_dir_all(self.data(at))?)
+    }
+
+    /// The command that lets a wiped member join again. ZooKeeper needs none.
+    pub(super) fn replace_command(&self, at: usize, through: usize) -> Option<Command> {
+        (self.kind == Kind::Otterkeeper).then(|| {
+            let mut command = Command::new(&self.setup.program);
+            command.args(["cluster", "replace", &self.members[at].id.to_string()]);
+            command.args(["--server", &self.members[through].http]);
+            command
+        })
+    }
+
     /// Stops a member with SIGTERM, and waits until it has exited.
     pub(super) fn terminate(&mut self, at: usize) -> Result<()> {
         signal(self.pid(at)?, Signal::TERM);

@@ -101,6 +101,11 @@ impl Accounts {
         self.may_build(id, bytes, unsent + window.expected(), now)
     }
 
+    /// Records the session timeout of a connection, which shows how long its reads can wait.
+    pub fn set_timeout(&mut self, id: AccountId, timeout: Span) {
+        self.unsent.set_timeout(id, timeout);
+    }
+
     /// Whether replies exceed the allowance, so that even a read of a small znode may be counted.
     #[must_use]
     pub const fn is_output_tight(&self) -> bool {

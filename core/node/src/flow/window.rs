@@ -200,7 +200,7 @@ pub(crate) fn read_bytes(read: &Read, tree: &Tree) -> usize {
             let count = children(&read.path, tree);
             count.saturating_mul(name_bytes(&read.path, count, tree))
         }
-        ReadKind::Ephemerals => NAME_BYTES * tree.ephemeral_count() as usize,
+        ReadKind::Ephemerals => tree.ephemeral_bytes() as usize,
         ReadKind::Exists | ReadKind::Acl | ReadKind::Descendants => 0,
     }
 }

@@ -15,7 +15,7 @@ use crate::config::Flaw;
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
-use crate::request::{Error, Response, WatchCursor};
+use crate::request::{Error, Response};
 use crate::service::command::{Applied, Asker, LogCommand, Origin, WriteRequest};
 use crate::service::machine::Machine;
 use crate::service::path;
@@ -26,8 +26,6 @@ use crate::wire::{self, WireError};
 
 /// Work of this [cost](Machine::cost) can take a noticeable part of an election timeout.
 const HIGH_COST: u64 = 2_000;
-/// Events grow with the watchers, and the driver must pass them on before more are made.
-const OUTPUTS_PER_COST: u64 = 8;
 /// About twice as long as one unit of cost takes with long paths, cache misses and a watch.
 const TIME_PER_COST: Span = Span(25);
 
@@ -40,23 +38,19 @@ impl Node {
     /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go out before the
     /// reply to its client, so that no client sees new data before the event of its watch.
     pub(super) fn apply_committed(&mut self) {
+        self.clients.match_watches(&mut self.replica);
         if self.applies_later {
             return;
         }
-        let (mut in_a_row, mut prefetched, mut work) = (0, 0, 0_u64);
-        let hashed_before = self.replica.machine.hashing_cost();
-        let outputs_before = self.replica.out.len();
+        let (mut in_a_row, mut prefetched) = (0, 0);
+        let limit = self.replica.work() + HIGH_COST;
         let mut entries = SharedEntries::default();
-        while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
+        while self.replica.applied.index < self.replica.raft.applicable()
+            && !self.replica.halted
+            && !self.clients.is_matching()
+        {
             let index = self.replica.applied.index.next();
-            let hashed = self
-                .replica
-                .machine
-                .hashing_cost()
-                .saturating_sub(hashed_before);
-            let outputs = self.replica.out.len().saturating_sub(outputs_before) as u64;
-            let done = work.max(hashed).max(outputs / OUTPUTS_PER_COST);
-            if done >= HIGH_COST && self.may_pause_before(index) {
+            if self.replica.work() >= limit && self.may_pause_before(index) {
                 self.applies_later = true;
                 return;
             }
@@ -87,8 +81,11 @@ impl Node {
                 self.applies_later = true;
                 return;
             }
-            work += cost;
             self.clients.before_entry(&entry.payload, &mut self.replica);
+            if self.clients.is_matching() {
+                return;
+            }
+            self.replica.spent += cost;
             (self.replica.applied, self.replica.stamp) = (entry.id, entry.stamp);
             if let Payload::Membership(configuration) = &entry.payload {
                 let moment = (index, entry.stamp.as_ms());
@@ -206,6 +203,7 @@ impl Node {
         let applied = replica
             .machine
             .execute(index, replica.stamp, command, changes);
+        replica.follow_marks(command);
         if !is_repeat {
             let at = replica.moment(index);
             replica
@@ -250,9 +248,8 @@ impl Node {
                 || replica.machine.is_digest_right(),
             "the digest of the state is not that of the state"
         );
-        for (change, seen) in self.changes.drain(..).zip(1..) {
-            self.clients
-                .notify(WatchCursor::new(index, seen), &change, replica);
+        self.clients.notify(index, &self.changes, replica);
+        for change in self.changes.drain(..) {
             self.spare_path = replica.history.push(index, change);
         }
         match applied {
@@ -270,6 +267,7 @@ impl Node {
                     session_ended(old, false, replica);
                     self.clients.expired(old, replica);
                 }
+                replica.silences.forget(session);
                 if replica.leads.is_some() {
                     replica.deadlines.arm(replica.now, session, timeout_ms);
                 }
@@ -380,6 +378,7 @@ const fn is_sabotaged(index: Index, replica: &Replica) -> bool {
 /// A session has expired, or was closed or replaced by its client.
 fn session_ended(session: SessionId, expired: bool, replica: &mut Replica) {
     replica.deadlines.remove(session);
+    replica.silences.forget(session);
     let note = Note::SessionClosed { session, expired };
     if expired {
         // A server counts these even if `NodeConfig::notes` is off.

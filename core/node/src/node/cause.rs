@@ -30,6 +30,8 @@ pub enum RefusalCause {
     InheritedAcl,
     /// The `auth` entries of the write's ACLs would expand to too many bytes.
     AclTooLong,
+    /// The request cannot be split, and would occupy a member for too long.
+    TooMuchWork,
 }
 
 impl RefusalCause {
@@ -41,6 +43,7 @@ impl RefusalCause {
             | Self::MemoryFull
             | Self::EphemeralLimit
             | Self::WatchLimit
+            | Self::TooMuchWork
             | Self::ReplyTooLong => Error::QuotaExceeded,
             Self::RateLimit | Self::Busy => Error::ThrottledOp,
             Self::Mirror => Error::NotReadOnly,

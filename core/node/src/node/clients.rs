@@ -3,10 +3,13 @@
 
 mod attach;
 mod auth;
+mod backlogs;
 mod commands;
 mod confirmations;
 mod conn;
 mod deferred;
+mod events;
+mod firing;
 mod heirs;
 mod held;
 mod keepalive;
@@ -28,10 +31,12 @@ use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 
+use self::backlogs::Backlogs;
 use self::commands::{CommandOrigin, Commands};
 use self::confirmations::Confirmations;
 use self::conn::{Conn, ConnState};
 pub use self::deferred::Deferred;
+use self::firing::Matching;
 use self::held::HeldWrites;
 use self::keepalive::Keepalive;
 use self::outages::Outages;
@@ -46,9 +51,8 @@ use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::Time;
 use crate::config::NodeConfig;
 use crate::node::cause::CloseCause;
-use crate::request::{Acl, Error, Identity, NodeRequest, Request, WatchCursor};
-use crate::service::acl;
-use crate::service::command::{Change, Origin, WriteRequest};
+use crate::request::{Error, Identity, NodeRequest, Request};
+use crate::service::command::{Origin, WriteRequest};
 use crate::service::watch::Watches;
 
 #[derive(Clone)]
@@ -66,6 +70,8 @@ pub(super) struct Clients {
     read_only: BTreeSet<ConnId>,
     watches: Watches,
     stale_watches: StaleWatches,
+    matching: Option<Matching>,
+    backlogs: Backlogs,
     commands: Commands,
     held: HeldWrites,
     /// Whether held writes were released after the last flush.
@@ -77,6 +83,7 @@ pub(super) struct Clients {
     held_events: BTreeMap<ConnId, usize>,
     /// The outputs of the step up to this position have been checked against the leases.
     checked: usize,
+    work_before_step: u64,
     /// Replies of this many bytes or more are left to the driver.
     defers_from: Option<usize>,
     /// The replies that the driver has yet to take, oldest first.
@@ -113,6 +120,8 @@ impl Clients {
             read_only: BTreeSet::new(),
             watches: Watches::new(),
             stale_watches: StaleWatches::default(),
+            matching: None,
+            backlogs: Backlogs::default(),
             commands: Commands::new(incarnation),
             held: HeldWrites::default(),
             has_released: false,
@@ -121,6 +130,7 @@ impl Clients {
             outages: Outages::default(),
             held_events: BTreeMap::new(),
             checked: 0,
+            work_before_step: 0,
             defers_from: None,
             deferred: VecDeque::new(),
             rates: Rates::default(),
@@ -196,7 +206,7 @@ impl Clients {
                 self.connect(conn, tag, &connect, replica);
             }
             (ConnState::Attached { session, epoch }, request) if !full => {
-                if !client.lease.allows(replica.now) {
+                if client.lease.has_ended(replica.now) {
                     self.keepalive.hurry();
                 }
                 self.keepalive.touch(session);
@@ -286,7 +296,7 @@ impl Clients {
         match client.state {
             ConnState::Parting { .. } => return,
             ConnState::Attached { session, .. } if !full => {
-                if !client.lease.allows(replica.now) {
+                if client.lease.has_ended(replica.now) {
                     self.keepalive.hurry();
                 }
                 self.keepalive.touch(session);
@@ -327,6 +337,10 @@ impl Clients {
         self.commands.forget(conn);
         self.held.forget(conn);
         self.held_events.remove(&conn);
+        self.backlogs.forget(conn);
+        if let Some(matching) = &mut self.matching {
+            matching.burst.watchers.remove(&conn);
+        }
         self.stale_watches.closed(conn, &mut self.watches);
     }
 
@@ -371,29 +385,16 @@ impl Clients {
 
     /// When the clients need the next step.
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
-        if self.has_released {
+        if self.has_released || self.is_matching() {
             return replica.now;
         }
         let keepalive = self.keepalive.deadline(replica);
         let commands = self.commands.deadline();
         let due = commands.min(self.held.deadline()).min(keepalive);
         let sweep = self.stale_watches.deadline(replica.now);
-        due.min(sweep).min(self.outage_deadline(replica))
-    }
-
-    /// Sends the events of a change to the clients that watch it and may read it.
-    pub(super) fn notify(&mut self, cursor: WatchCursor, change: &Change, replica: &mut Replica) {
-        let conns = &self.conns;
-        self.watches
-            .fire(change, cursor.zxid(), &mut |conn, event| {
-                if may_see(conns, conn, change) {
-                    replica.out.push(NodeOutput::Notify {
-                        conn,
-                        event,
-                        cursor,
-                    });
-                }
-            });
+        due.min(sweep)
+            .min(self.backlogs.deadline())
+            .min(self.outage_deadline(replica))
     }
 
     /// The origin of a command that has no session yet and is to run once.
@@ -496,12 +497,4 @@ impl Clients {
             }
         }
     }
-}
-
-/// Whether a client may learn of a change: only if it is connected, and may read the znode.
-fn may_see(conns: &BTreeMap<ConnId, Conn>, conn: ConnId, change: &Change) -> bool {
-    conns.get(&conn).is_some_and(|client| {
-        let list = change.acl.as_ref();
-        list.is_none_or(|list| acl::permits(list, client.ids.all(), Acl::READ))
-    })
 }

@@ -17,7 +17,7 @@ use crate::node::cause::{CloseCause, RefusalCause};
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;
-use crate::request::{Error, Identity, NodeRequest, Reply, Request, Stat, WatchCursor, WatchEvent};
+use crate::request::{Error, Identity, NodeRequest, Reply, Stat, WatchCursor, WatchEvent};
 use crate::service::command::{LogCommand, Mirror, Reconfigure};
 use crate::service::machine::Machine;
 use crate::wire::message::PeerMessage;
@@ -500,32 +500,4 @@ pub struct DataNow<'a> {
     pub zxid: Index,
     /// The znode's data and Stat.
     pub result: Result<(Option<&'a [u8]>, Stat), Error>,
-}
-
-impl NodeInput {
-    /// How many simple requests this is worth, for a driver that bounds its steps.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn weight(&self) -> usize {
-        let Self::Client {
-            request: NodeRequest::Standard(request) | NodeRequest::Resume { request, .. },
-            ..
-        } = self
-        else {
-            return 1;
-        };
-        match request {
-            Request::SetWatches(set) => {
-                let lists = [
-                    &set.data,
-                    &set.exist,
-                    &set.child,
-                    &set.persistent,
-                    &set.recursive,
-                ];
-                lists.iter().map(|paths| paths.len()).sum::<usize>().max(1)
-            }
-            _ => 1,
-        }
-    }
 }

@@ -6,5 +6,6 @@ pub(super) mod cleaning;
 pub(super) mod expiry;
 pub(super) mod forwarded;
 pub(super) mod levels;
+pub(super) mod marking;
 pub(super) mod member_change;
 pub(super) mod renewals;

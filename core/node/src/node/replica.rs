@@ -8,6 +8,7 @@ pub(crate) mod lock_wait;
 pub(super) mod reads;
 pub(super) mod recent_changes;
 pub(super) mod reply_limit;
+pub(super) mod silences;
 
 use alloc::vec::Vec;
 
@@ -16,6 +17,7 @@ use self::lag::Lag;
 use self::lock_wait::LockWait;
 use self::recent_changes::RecentChanges;
 use self::reply_limit::ReplyLimit;
+use self::silences::Silences;
 use super::access::Identities;
 use super::cause::{Failure, reply_at};
 use super::io::{NodeOutput, Note};
@@ -28,7 +30,7 @@ use crate::raft::halt::Halt;
 use crate::raft::message::{Payload, SnapshotMeta};
 use crate::request::{Moment, Response};
 use crate::service::command::LogCommand;
-use crate::service::machine::Machine;
+use crate::service::machine::{Machine, cost_of_reply};
 use crate::service::session::Deadlines;
 use crate::service::watch::history::History;
 use crate::service::znode_write::ZnodeWrite;
@@ -53,6 +55,7 @@ pub(super) struct Replica {
     pub(super) leads: Option<Term>,
     /// When this leader lets each session expire.
     pub(super) deadlines: Deadlines,
+    pub(super) silences: Silences,
     pub(super) known_identities: KnownIdentities,
     pub(super) lag: Lag,
     pub(super) reply_limit: ReplyLimit,
@@ -66,12 +69,23 @@ pub(super) struct Replica {
     pub(super) halted: bool,
     /// The outputs of the step under way.
     pub(super) out: Vec<NodeOutput>,
+    /// The cost of all work so far, beside hashing and outputs.
+    pub(super) spent: u64,
 }
+
+/// Making this many outputs, and passing them on, costs as much as changing a znode.
+const OUTPUTS_PER_COST: u64 = 8;
 
 impl Replica {
     /// The zxid of the state that clients see here.
     pub(super) const fn zxid(&self) -> Index {
         self.applied.index
+    }
+
+    /// A count of work that grows during a step. Only its differences have a meaning.
+    // See docs/design-rules.md#cost.
+    pub(super) const fn work(&self) -> u64 {
+        self.spent + self.machine.hashing_cost() + self.out.len() as u64 / OUTPUTS_PER_COST
     }
 
     /// The present state, and a description of the entries that it includes.
@@ -159,6 +173,7 @@ impl Replica {
 
     /// Sends a reply that shows the present state.
     pub(super) fn reply(&mut self, conn: ConnId, tag: u64, result: Result<Response, Failure>) {
+        self.spent += result.as_ref().map_or(0, cost_of_reply);
         let (reply, cause) = reply_at(self.zxid(), result);
         self.out.push(NodeOutput::Reply {
             conn,
@@ -192,6 +207,7 @@ impl Replica {
     pub(super) fn touch(&mut self, session: SessionId) {
         if self.leads.is_some() && !self.machine.sessions.is_revoked(session) {
             self.deadlines.touch(self.now, session);
+            self.silences.touch(session);
         }
     }
 }

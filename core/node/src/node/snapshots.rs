@@ -567,6 +567,7 @@ impl Snapshots {
         }
         replica.applied = meta.last;
         replica.stamp = meta.stamp;
+        replica.silences.reload();
         replica.history.jump(meta.last.index);
         replica.recent_changes.jump(meta.last.index);
         let frozen = Frozen {

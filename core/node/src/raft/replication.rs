@@ -19,6 +19,10 @@ use crate::base::batch::Load;
 use crate::base::id::{Index, LogId, NodeId};
 use crate::config::Flaw;
 
+/// The most bytes of entries that a repeated probe carries again. On a slow link, copies of a longer
+/// one would queue up behind the first, and crowd out the entries after it.
+const REPEATED_PROBE_BYTES: u64 = 16 << 10;
+
 /// What a leader sends.
 impl Raft {
     /// Lets the new entries go to the disk and to peers, unless they wait for more.
@@ -114,6 +118,7 @@ impl Raft {
             return;
         };
         peer.sync_time.interrupt();
+        peer.long_probe = None;
         peer.stream = Stream::Snapshot {
             last: meta.last,
             since: self.now,
@@ -130,7 +135,7 @@ impl Raft {
     /// The next append for this peer, which counts as sent. `None` if nothing is due, or if the
     /// peer must answer first.
     fn next_append(&self, peer: &mut Progress) -> Option<Message> {
-        let (commit, prev) = (self.commit, peer.next.prev());
+        let (mut commit, prev) = (self.commit, peer.next.prev());
         let is_commit_due = peer.commit_due(commit, &self.config) <= self.now;
         let last = match peer.stream {
             Stream::Replicate(_) if peer.is_in_reserve && is_commit_due => commit,
@@ -150,6 +155,15 @@ impl Raft {
             _ => return None,
         };
         let mut entries = self.log.entries(prev.next(), upto, limit_bytes);
+        if !peer.is_streaming() {
+            let last = entries.last().map_or(prev, |entry| entry.id.index);
+            if peer.long_probe.is_some() {
+                // A follower would not answer an append that brings only a new commit index.
+                (entries, commit) = (Vec::new(), Index(0));
+            } else if entries.iter().map(Entry::encoded_bytes).sum::<u64>() > REPEATED_PROBE_BYTES {
+                peer.long_probe = Some((prev, last));
+            }
+        }
         if self.config.has_planted_bug(Flaw::HoleInAppend) && entries.len() > 2 {
             entries.remove(1);
         }

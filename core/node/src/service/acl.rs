@@ -5,10 +5,13 @@ pub(crate) mod inheritance;
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::mem;
 use core::net::IpAddr;
 
+use crate::base::hash;
 use crate::request::{Acl, Error, Identity};
 
 /// The scheme of the identity that passes every check. No list can name this scheme.
@@ -87,14 +90,66 @@ fn distinct<T: Ord>(items: &[T]) -> impl Iterator<Item = &T> {
 /// everything.
 #[must_use]
 pub fn permits(list: &[Acl], ids: &[Identity], wanted: u32) -> bool {
+    // Comparing the text of each entry with that of each identity would take long.
+    let hash_of = |id: &str| hash::of_bytes(id.as_bytes());
+    let hashes = (is_long(ids.len()) && is_long(list.len()))
+        .then(|| Vec::from_iter(ids.iter().map(|id| hash_of(&id.id))));
     let is_meant = |entry: &Acl| {
-        entry.scheme == "world" && entry.id == "anyone" || ids.iter().any(|id| matches(entry, id))
+        let is_possible =
+            |hashes: &Vec<u64>| entry.scheme == "ip" || hashes.contains(&hash_of(&entry.id));
+        entry.scheme == "world" && entry.id == "anyone"
+            || hashes.as_ref().is_none_or(is_possible) && ids.iter().any(|id| matches(entry, id))
     };
     list.is_empty()
         || ids.iter().any(|id| id.scheme == SUPER)
         || list
             .iter()
             .any(|entry| entry.perms & wanted != 0 && is_meant(entry))
+}
+
+/// Checking this many entries costs as much as changing a znode.
+pub(crate) const ENTRIES_PER_COST: u64 = 8;
+
+/// Whether a list with this many entries takes noticeable time to check.
+pub(crate) const fn is_long(entries: usize) -> bool {
+    entries > 16
+}
+
+/// What the long lists permit one client, so that each is checked once.
+#[derive(Clone, Default)]
+pub(crate) struct Verdicts {
+    /// Sorted by the list's address and the wanted permissions. Holding a list keeps its address
+    /// unique.
+    known: Vec<(Arc<[Acl]>, u32, bool)>,
+    cost: u64,
+}
+
+impl Verdicts {
+    /// Like [`permits`]. All calls must have the same identities.
+    pub(crate) fn permits(&mut self, list: &Arc<[Acl]>, ids: &[Identity], wanted: u32) -> bool {
+        if !is_long(list.len()) {
+            return permits(list, ids, wanted);
+        }
+        let key = |list: &Arc<[Acl]>, wanted| (Arc::as_ptr(list).addr(), wanted);
+        match self
+            .known
+            .binary_search_by_key(&key(list, wanted), |(list, wanted, _)| key(list, *wanted))
+        {
+            Ok(position) => self.known[position].2,
+            Err(position) => {
+                let is_permitted = permits(list, ids, wanted);
+                self.cost += list.len() as u64 / ENTRIES_PER_COST;
+                self.known
+                    .insert(position, (Arc::clone(list), wanted, is_permitted));
+                is_permitted
+            }
+        }
+    }
+
+    /// The cost of the checks since the last call.
+    pub(crate) fn take_cost(&mut self) -> u64 {
+        mem::take(&mut self.cost)
+    }
 }
 
 /// The list for a client that may read the znode but not administer it: without password hashes.

@@ -137,6 +137,22 @@ pub enum LogCommand {
         /// Whether it expires now, although its client may still rely on it. Only tests want that.
         at_once: bool,
     },
+    /// Records for later leaders how long sessions have been silent. A session that was attached to
+    /// another connection meanwhile is left out. Only the leader proposes it.
+    // See docs/design-rules.md#silent-sessions.
+    #[serde(skip)]
+    MarkSilent {
+        /// The sessions.
+        sessions: Vec<IdleSession>,
+        /// The milliseconds since the last outage, for members that have started since then.
+        calm_ms: u64,
+    },
+    /// Removes the marks of sessions that the leader has heard from.
+    #[serde(skip)]
+    MarkHeard {
+        /// The sessions.
+        sessions: Vec<SessionId>,
+    },
 }
 
 impl LogCommand {
@@ -183,7 +199,7 @@ pub struct MirroredZnode {
     pub stat: StoredStat,
 }
 
-/// A session that expires because its client was silent.
+/// A session whose client is silent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct IdleSession {
     /// The session.

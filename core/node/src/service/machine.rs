@@ -40,6 +40,7 @@ mod transaction;
 
 pub use cleaning::Cursor;
 pub(crate) use cleaning::Slice;
+pub(crate) use cost::{cost_of_path, cost_of_reply};
 pub use imported::ImportedSession;
 pub use members::{Members, Pending};
 use transaction::Transaction;
@@ -210,6 +211,20 @@ impl Machine {
                 session,
                 at_once,
             } => self.revoke(moment, origin, session, at_once, changes),
+            LogCommand::MarkSilent { sessions, .. } => {
+                for idle in sessions {
+                    if self.is_in_epoch(idle) {
+                        self.sessions.set_silent_ms(idle.session, Some(idle.ms));
+                    }
+                }
+                Applied::Nothing
+            }
+            LogCommand::MarkHeard { sessions } => {
+                for session in sessions {
+                    self.sessions.set_silent_ms(*session, None);
+                }
+                Applied::Nothing
+            }
             &LogCommand::Abandon { change } => self.abandon(change),
             LogCommand::Clean { znodes } => {
                 self.transaction(moment, SessionId(0), &[], changes)
@@ -235,7 +250,7 @@ impl Machine {
         }
         self.revoke_imported_passwords();
         // The marks are redundant now.
-        self.sessions.clear_revoked();
+        self.sessions.clear_marks();
     }
 
     /// Whether `LogCommand::Init` has been applied. Sessions can only be opened after it.
@@ -324,9 +339,10 @@ impl Machine {
     /// # Errors
     /// `NoNode` if the parent does not exist, `NoAuth` if the client may not read it.
     pub fn list(&self, list: &List, ids: &[Identity], most_bytes: u64) -> Result<Response, Error> {
-        let may_read = |facts: &Facts| {
+        let mut verdicts = acl::Verdicts::default();
+        let mut may_read = |facts: &Facts| {
             let acl = self.tree.acl(facts.acl);
-            acl.is_none_or(|acl| acl::permits(acl, ids, Acl::READ))
+            acl.is_none_or(|acl| verdicts.permits(acl, ids, Acl::READ))
         };
         let (parent, data) = self.open_znode(&list.path, Acl::READ, ids)?;
         let stat = parent.stat(data);
@@ -370,6 +386,12 @@ impl Machine {
     /// The live sessions, ordered by id.
     pub fn sessions(&self) -> impl Iterator<Item = (SessionId, &Session)> {
         self.sessions.iter()
+    }
+
+    /// The sessions that are marked as silent, with the milliseconds that their marks record.
+    #[doc(hidden)]
+    pub fn silent_sessions(&self) -> impl Iterator<Item = (SessionId, u64)> {
+        self.sessions.silent()
     }
 
     /// The number of live sessions.
@@ -580,7 +602,12 @@ impl Machine {
         }
     }
 
-    /// Ends the sessions that still have the epoch in which the leader found them silent.
+    /// Whether a session still has the epoch in which the leader found it silent.
+    pub(crate) fn is_in_epoch(&self, idle: &IdleSession) -> bool {
+        self.session(idle.session)
+            .is_some_and(|known| known.epoch == idle.epoch)
+    }
+
     fn expire(
         &mut self,
         moment: (Index, u64),
@@ -588,13 +615,10 @@ impl Machine {
         changes: &mut Vec<Change>,
     ) -> Applied {
         let mut ended = Vec::new();
-        for &IdleSession { session, epoch, .. } in sessions {
-            if self
-                .session(session)
-                .is_some_and(|known| known.epoch == epoch)
-            {
-                self.sessions.close(session);
-                ended.push(session);
+        for idle in sessions {
+            if self.is_in_epoch(idle) {
+                self.sessions.close(idle.session);
+                ended.push(idle.session);
             }
         }
         self.transaction(moment, SessionId(0), &[], changes)

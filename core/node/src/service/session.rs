@@ -19,6 +19,7 @@ mod deadlines;
 pub(crate) use answers::{Answers, Recall};
 
 pub use deadlines::Deadlines;
+pub(crate) use deadlines::with_grace;
 
 /// Incarnations of a node whose last ticket is remembered. A delayed command comes from one of the last two.
 const INCARNATIONS: usize = 4;
@@ -63,6 +64,8 @@ struct Live {
     is_imported: bool,
     /// Goes into the password, from feature level 5 on.
     salt: Option<NonZeroU64>,
+    /// How long the session had been silent when a leader marked it, from feature level 6 on.
+    silent_ms: Option<u64>,
     /// The hash of all fields above.
     hash: u64,
 }
@@ -205,6 +208,7 @@ impl Sessions {
             answers: answers.map(Arc::new),
             is_imported: false,
             salt: None,
+            silent_ms: None,
             hash: 0,
         };
         live.hash = digest(&live);
@@ -229,8 +233,27 @@ impl Sessions {
         }
     }
 
-    pub(crate) fn clear_revoked(&mut self) {
+    /// Removes the marks of revoked and of silent sessions.
+    pub(crate) fn clear_marks(&mut self) {
         self.revoked = Arc::default();
+        for (id, _) in Vec::from_iter(self.silent()) {
+            self.set_silent_ms(id, None);
+        }
+    }
+
+    /// The sessions that are marked as silent, with the milliseconds that their marks record.
+    pub(crate) fn silent(&self) -> impl Iterator<Item = (SessionId, u64)> {
+        self.live
+            .iter()
+            .filter_map(|live| Some((live.id, live.silent_ms?)))
+    }
+
+    pub(crate) fn silent_ms(&self, id: SessionId) -> Option<u64> {
+        self.live.get(key(id))?.silent_ms
+    }
+
+    pub(crate) fn set_silent_ms(&mut self, id: SessionId, ms: Option<u64>) {
+        let _ = self.change_live(id, |live| live.silent_ms = ms);
     }
 
     pub(crate) fn is_imported(&self, id: SessionId) -> bool {
@@ -296,7 +319,10 @@ impl Sessions {
             origin,
             next_number: 1,
         };
-        self.change_live(id, |live| mem::replace(&mut live.session, attached).origin)
+        self.change_live(id, |live| {
+            live.silent_ms = None;
+            mem::replace(&mut live.session, attached).origin
+        })
     }
 
     /// Whether the write with this number may run. If so, the next write must have the next number.
@@ -360,6 +386,9 @@ fn digest(live: &Live) -> u64 {
     ];
     let digest = hash::of_words(&words(hash::of_words(&numbers), session.origin));
     let digest = digest ^ live.salt.map_or(0, NonZeroU64::get);
+    let digest = live
+        .silent_ms
+        .map_or(digest, |ms| hash::of_words(&[digest, ms]));
     if live.is_imported { !digest } else { digest }
 }
 

@@ -71,7 +71,7 @@ pub struct Tree {
     acls: Acls,
     /// The number of znodes that hold limits of a quota.
     quotas: u64,
-    /// Containers, and znodes with a time to live.
+    /// Znodes with a time to live by the millisecond after it, and then containers.
     expirables: Map<Owned>,
     /// How many of them were ever added here. Members do not agree on this.
     expirables_added: u64,
@@ -87,7 +87,17 @@ pub struct Tree {
     index_bytes: u64,
     /// Memory in which a record is put together for hashing. It is empty between changes.
     buffer: Vec<u8>,
+    pub(crate) extremes: Extremes,
     pub(crate) flaw: Option<Flaw>,
+}
+
+/// Upper bounds that never fall, so members do not agree on them.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Extremes {
+    /// The depth of any znode.
+    pub(crate) depth: usize,
+    /// The depth of any subtree with a quota.
+    pub(crate) quota_depth: usize,
 }
 
 impl Tree {
@@ -108,6 +118,7 @@ impl Tree {
             record_bytes: 0,
             index_bytes: 0,
             buffer: Vec::new(),
+            extremes: Extremes::default(),
             flaw: None,
         }
     }
@@ -288,6 +299,12 @@ impl Tree {
         self.ephemerals.len() as u64
     }
 
+    /// About the memory of a list of all ephemeral znodes.
+    pub(crate) fn ephemeral_bytes(&self) -> u64 {
+        let indexed = self.ephemeral_count() + self.expirable_count();
+        self.index_bytes / indexed.max(1) * self.ephemeral_count()
+    }
+
     /// The number of a session's ephemeral znodes.
     #[must_use]
     pub(crate) fn ephemeral_count_of(&self, owner: SessionId) -> usize {
@@ -311,7 +328,7 @@ impl Tree {
                 first: owner.0,
                 rest: from.as_bytes(),
             })
-            .take_while(move |owned| owned.owner() == owner)
+            .take_while(move |owned| owned.number() == owner.0)
             .map(Owned::path)
     }
 
@@ -349,6 +366,11 @@ impl Tree {
     /// The access control list with this number; `None` for the list that permits everything.
     pub(crate) fn acl(&self, number: u32) -> Option<&Arc<[Acl]>> {
         self.acls.list(number)
+    }
+
+    /// The entries of all long access control lists.
+    pub(crate) const fn long_acl_entries(&self) -> u64 {
+        self.acls.long_entries
     }
 
     /// The number of an access control list.
@@ -425,6 +447,12 @@ impl Tree {
 
     /// Changes the znode that `find` has found at `place`, but not its access control list.
     pub(crate) fn change(&mut self, place: ZnodePosition, facts: &Facts, edit: Edit<'_>) {
+        if matches!(
+            (facts.lifetime(), edit),
+            (Lifetime::Ttl(_), Edit::Data { .. })
+        ) {
+            self.renew_ttl(place, facts);
+        }
         let (slot, buffer) = (place.slot, &mut self.buffer);
         let (before, after, outgrown) = self.znodes.blocks.update(place.block, |block| {
             let kept = |block| Znode { block, slot }.data();
@@ -471,6 +499,15 @@ impl Tree {
         }
     }
 
+    fn renew_ttl(&mut self, place: ZnodePosition, new: &Facts) {
+        if let Some(znode) = self.znodes.at(place) {
+            let path = znode.to_path();
+            self.expirables
+                .remove(key_at(znode.open().0.index_key(), &path));
+            self.expirables.insert(Owned::new(new.index_key(), &path));
+        }
+    }
+
     /// Inserts the record of a new znode, which holds these facts and this much data.
     pub(crate) fn put_new(&mut self, record: &Record, facts: &Facts, data_len: usize) {
         debug_assert!(self.get(record.path()).is_none());
@@ -482,7 +519,7 @@ impl Tree {
 
     pub(crate) fn index_by_owner(&mut self, record: Record<&[u8]>, facts: &Facts) {
         if let Some(list) = self.list(facts.lifetime()) {
-            list.insert(Owned::new(facts.owner, record.path()));
+            list.insert(Owned::new(facts.index_key(), record.path()));
             self.index_bytes += PER_INDEX_ENTRY + record.path().len() as u64;
             self.expirables_added += u64::from(!matches!(facts.lifetime(), Lifetime::Ephemeral(_)));
         }
@@ -496,7 +533,7 @@ impl Tree {
         let data_len = length(data);
         self.znodes.remove(place, data_len);
         if let Some(list) = self.list(facts.lifetime()) {
-            list.remove(key_at(facts.owner.0, path));
+            list.remove(key_at(facts.index_key(), path));
             self.index_bytes = self
                 .index_bytes
                 .saturating_sub(PER_INDEX_ENTRY + path.len() as u64);
@@ -528,7 +565,7 @@ impl Tree {
         self.expirables_added
     }
 
-    /// Containers and znodes with a time to live, from an owner and a path on.
+    /// Containers and znodes with a time to live, from a key on.
     pub(crate) fn expirables(&self, from: Key<'_>) -> impl Iterator<Item = &Owned> {
         self.expirables.range(from)
     }
@@ -541,7 +578,13 @@ impl Tree {
         self.record_bytes += new.bytes().len() as u64;
         self.acls.count_in(facts.acl);
         self.hashed_bytes += new.bytes().len() as u64;
-        self.quotas += u64::from(holds_limits(new));
+        let depth = new.key().first as usize;
+        self.extremes.depth = self.extremes.depth.max(depth);
+        if holds_limits(new) {
+            self.quotas += 1;
+            // Its path has three more elements than that of the subtree.
+            self.extremes.quota_depth = self.extremes.quota_depth.max(depth.saturating_sub(3));
+        }
         self.content_bytes += (new.key().rest.len() + data_len) as u64;
         self.digest = self.digest.wrapping_add(hash::of_bytes(new.bytes()));
     }

@@ -4,10 +4,9 @@
 //! watches. Each watch lies in two maps: by path, for changes, and by connection, for the end of a
 //! connection.
 
-use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::str;
+use core::{iter, str};
 
 use crate::base::id::{ConnId, Index};
 use crate::base::map::{Item, Key, Map};
@@ -28,7 +27,7 @@ pub struct Watches {
 
 /// The table of a watch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Table {
+pub(crate) enum Table {
     /// One-shot watches for a znode itself.
     Data = 0,
     /// One-shot watches for the list of a znode's children.
@@ -41,6 +40,10 @@ enum Table {
 
 impl Table {
     const ALL: [Self; 4] = [Self::Data, Self::Child, Self::Persistent, Self::Recursive];
+
+    pub(crate) const fn is_one_shot(self) -> bool {
+        matches!(self, Self::Data | Self::Child)
+    }
 
     const fn kind(self) -> WatchKind {
         match self {
@@ -103,23 +106,46 @@ impl Watches {
         tables(kind).any(|table| has(table).is_some())
     }
 
-    /// Whether a connection has a persistent watch that fires for this change.
-    pub(crate) fn fires_for(&self, conn: ConnId, change: &Change) -> bool {
+    /// The tables and paths whose watches a change fires, if they have any.
+    pub(crate) fn fired_by<'a>(
+        &self,
+        change: &'a Change,
+    ) -> impl Iterator<Item = (Table, &'a str)> {
         let path = &*change.path;
-        if self.has(conn, WatchKind::Persistent, path) {
-            return true;
-        }
-        if change.kind == EventKind::NodeChildrenChanged || self.recursive == 0 {
-            return false;
-        }
-        let mut above = path;
-        while !self.has(conn, WatchKind::Recursive, above) {
-            if above == "/" {
-                return false;
+        let tables: &[Table] = match change.kind {
+            EventKind::NodeCreated | EventKind::NodeDataChanged => {
+                &[Table::Data, Table::Persistent]
             }
-            above = path::parent(above);
+            EventKind::NodeChildrenChanged => &[Table::Child, Table::Persistent],
+            EventKind::NodeDeleted => &[Table::Data, Table::Child, Table::Persistent],
+        };
+        let above = self.ancestors(change).map(|path| (Table::Recursive, path));
+        let all = tables.iter().map(move |table| (*table, path)).chain(above);
+        all.filter(|(table, path)| self.watchers(*table, path).next().is_some())
+    }
+
+    /// The cost of looking up the watches of a change.
+    pub(crate) fn cost_of(&self, change: &Change) -> u64 {
+        1 + (self.ancestors(change).count() / 8 + change.path.len() / 1_024) as u64
+    }
+
+    /// The paths on which a recursive watch would fire for a change.
+    fn ancestors<'a>(&self, change: &'a Change) -> impl Iterator<Item = &'a str> + use<'a> {
+        let is_heard = self.recursive != 0 && change.kind != EventKind::NodeChildrenChanged;
+        let parent = |path: &&'a str| (*path != "/").then(|| path::parent(path));
+        iter::successors(is_heard.then_some(&*change.path), parent)
+    }
+
+    /// Up to `most` connections with a watch of this table on this path. This removes their one-shot
+    /// watches.
+    pub(crate) fn take_watchers(&mut self, table: Table, path: &str, most: usize) -> Vec<ConnId> {
+        let conns = Vec::from_iter(self.watchers(table, path).take(most));
+        if table.is_one_shot() {
+            for &conn in &conns {
+                self.take_one(conn, table, path);
+            }
         }
-        true
+        conns
     }
 
     /// Removes the watches of this kind on exactly this path, and returns whether there were any.
@@ -152,29 +178,22 @@ impl Watches {
         if self.is_empty() {
             return;
         }
-        let path = &*change.path;
-        let conns = match change.kind {
-            EventKind::NodeCreated | EventKind::NodeDataChanged => self.trigger(Table::Data, path),
-            EventKind::NodeChildrenChanged => self.trigger(Table::Child, path),
-            EventKind::NodeDeleted => {
-                let mut conns = self.trigger(Table::Data, path);
-                // A connection with both watches gets one event, and both watches are removed.
-                let unseen = |conn: &ConnId| conns.binary_search(conn).is_err();
-                let mut child = self.trigger(Table::Child, path);
-                child.retain(unseen);
-                conns.append(&mut child);
-                conns
-            }
-        };
-        for conn in conns {
-            out(
-                conn,
-                WatchEvent {
-                    kind: change.kind,
-                    path: String::from(path),
-                    zxid,
-                },
-            );
+        let mut conns = Vec::new();
+        let mut of_children = Vec::new();
+        for (table, path) in Vec::from_iter(self.fired_by(change)) {
+            let is_later = table == Table::Child && change.kind == EventKind::NodeDeleted;
+            let list = if is_later {
+                &mut of_children
+            } else {
+                &mut conns
+            };
+            list.append(&mut self.take_watchers(table, path, usize::MAX));
+        }
+        conns.sort_unstable();
+        conns.dedup();
+        of_children.retain(|conn| conns.binary_search(conn).is_err());
+        for conn in conns.into_iter().chain(of_children) {
+            out(conn, change.event(zxid));
         }
     }
 
@@ -227,39 +246,29 @@ impl Watches {
         old.is_some()
     }
 
-    /// The connections whose watches of the table `Data` or `Child` fire for a change at `path`, in ascending
-    /// order. This removes their one-shot watches.
-    fn trigger(&mut self, table: Table, path: &str) -> Vec<ConnId> {
-        let mut conns = Vec::new();
-        self.find(table, path, &mut conns);
-        for &conn in &conns {
-            self.take_one(conn, table, path);
-        }
-        self.find(Table::Persistent, path, &mut conns);
-        if table == Table::Data && self.recursive != 0 {
-            let mut above = path;
-            self.find(Table::Recursive, above, &mut conns);
-            while above != "/" {
-                above = path::parent(above);
-                self.find(Table::Recursive, above, &mut conns);
-            }
-        }
-        conns.sort_unstable();
-        conns.dedup();
-        conns
+    /// The connections with a watch of this table on this path, in ascending order.
+    fn watchers(&self, table: Table, path: &str) -> impl Iterator<Item = ConnId> {
+        let (first, rest) = (table as u64, path.as_bytes());
+        // The NUL after a path sorts before any longer path.
+        self.by_path
+            .range(Key { first, rest })
+            .map_while(move |entry| {
+                let conn = entry
+                    .rest
+                    .strip_prefix(rest)?
+                    .strip_prefix(&[0])?
+                    .try_into()
+                    .ok()?;
+                (entry.first == first).then(|| ConnId(u64::from_be_bytes(conn)))
+            })
     }
+}
 
-    /// Appends the connections with a watch of this table on this path.
-    fn find(&self, table: Table, path: &str, conns: &mut Vec<ConnId>) {
-        let mut prefix = Vec::from(path);
-        prefix.push(0);
-        let entries = self.by_path.range(Key {
-            first: table as u64,
-            rest: &prefix,
-        });
-        let entries = entries
-            .take_while(|entry| entry.first == table as u64 && entry.rest.starts_with(&prefix));
-        conns.extend(entries.filter_map(|entry| entry.conn_behind(prefix.len())));
+impl Change {
+    /// The event of this change in the entry at `zxid`.
+    pub(crate) fn event(&self, zxid: Index) -> WatchEvent {
+        let (kind, path) = (self.kind, self.path.clone());
+        WatchEvent { kind, path, zxid }
     }
 }
 
@@ -282,12 +291,6 @@ impl Entry {
             first: conn.0,
             rest: [path.as_bytes(), &[0, table as u8]].concat().into(),
         }
-    }
-
-    /// For an entry of `by_path`: the connection, if exactly the connection follows the first `len` bytes.
-    fn conn_behind(&self, len: usize) -> Option<ConnId> {
-        let bytes = self.rest.get(len..)?.try_into().ok()?;
-        Some(ConnId(u64::from_be_bytes(bytes)))
     }
 
     /// For an entry of `by_conn`: the path and the table.

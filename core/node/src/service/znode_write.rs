@@ -105,6 +105,18 @@ impl ZnodeOp<'_> {
             _ => None,
         }
     }
+
+    /// The entries of the ACL that it names, unless that is the open one.
+    pub(crate) fn acl_entries(&self) -> usize {
+        match self {
+            Self::Create {
+                acl: AskedAcl::Other(acl),
+                ..
+            } => acl.len(),
+            Self::SetAcl { acl, .. } => acl.len(),
+            _ => 0,
+        }
+    }
 }
 
 impl<'a> From<&'a Op> for ZnodeOp<'a> {

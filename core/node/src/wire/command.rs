@@ -13,7 +13,7 @@ use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::config::FEATURE_LEVEL;
 use crate::request::Op;
-use crate::service::command::{LogCommand, Origin, WriteRequest};
+use crate::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 
 /// The commands that version 2 adds.
 #[derive(Serialize, Deserialize)]
@@ -34,6 +34,18 @@ const VERSION_3: format::Format = format::Format {
     ..format::COMMAND
 };
 
+/// The commands that version 4 adds.
+#[derive(Serialize, Deserialize)]
+enum Version4 {
+    MarkSilent(Vec<IdleSession>, u64),
+    MarkHeard(Vec<SessionId>),
+}
+
+const VERSION_4: format::Format = format::Format {
+    version: 4,
+    ..format::COMMAND
+};
+
 /// A command, as the payload of a log entry.
 #[must_use]
 pub fn encode_log_command(command: &LogCommand) -> Bytes {
@@ -51,6 +63,15 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
         } => {
             return encoded(VERSION_3, &Version3::EndSession(origin, session, at_once));
         }
+        LogCommand::MarkSilent {
+            ref sessions,
+            calm_ms,
+        } => {
+            return encoded(VERSION_4, &Version4::MarkSilent(sessions.clone(), calm_ms));
+        }
+        LogCommand::MarkHeard { ref sessions } => {
+            return encoded(VERSION_4, &Version4::MarkHeard(sessions.clone()));
+        }
         _ => return encoded(format::COMMAND, command),
     };
     encoded(format::DIRECTIVE, &stored)
@@ -67,6 +88,13 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
             session,
             at_once,
         });
+    }
+    match decoded(VERSION_4, bytes) {
+        Ok(Version4::MarkSilent(sessions, calm_ms)) => {
+            return Ok(LogCommand::MarkSilent { sessions, calm_ms });
+        }
+        Ok(Version4::MarkHeard(sessions)) => return Ok(LogCommand::MarkHeard { sessions }),
+        Err(_) => {}
     }
     if bytes.first() != Some(&format::DIRECTIVE.version) {
         return decoded(format::COMMAND, bytes);

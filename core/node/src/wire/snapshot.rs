@@ -36,15 +36,18 @@ const MARKED_ZNODE: u8 = 6;
 const REVOKED: u8 = 7;
 /// Follows a session whose password is salted.
 const SALT: u8 = 8;
+/// Follows a session that is marked as silent.
+const SILENCE: u8 = 9;
 
 /// The newest format of parts. Each part has the oldest version that can hold its items.
 pub(crate) const NEWEST_PART: format::Format = format::Format {
-    version: version_of(SALT),
+    version: version_of(SILENCE),
     ..format::SNAPSHOT
 };
 
 const fn version_of(kind: u8) -> u8 {
     match kind {
+        SILENCE => 5,
         SALT => 4,
         REVOKED => 3,
         REMOVED | IMPORTED_SESSION | MARKED_ZNODE => format::SNAPSHOT_OF_LEVEL_3.version,
@@ -125,6 +128,9 @@ impl Machine {
             put(kind, &(id, session, answers), &mut out);
             if let Some(salt) = self.sessions.salt(id) {
                 put(SALT, &salt, &mut out);
+            }
+            if let Some(ms) = self.sessions.silent_ms(id) {
+                put(SILENCE, &ms, &mut out);
             }
             if self.sessions.is_revoked(id) {
                 put(REVOKED, &(), &mut out);
@@ -397,6 +403,11 @@ impl Rebuild {
             (SALT, Some(_)) if self.znodes == 0 => {
                 let (salt, rest) = take(bytes)?;
                 machine.sessions.set_salt(self.last_session, salt);
+                Ok(rest)
+            }
+            (SILENCE, Some(_)) if self.znodes == 0 => {
+                let (ms, rest) = take(bytes)?;
+                machine.sessions.set_silent_ms(self.last_session, Some(ms));
                 Ok(rest)
             }
             (ACL, Some(_)) if self.znodes == 0 => {

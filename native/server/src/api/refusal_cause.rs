@@ -60,6 +60,11 @@ pub(crate) fn of_request(node: &NodeHandle, cause: RefusalCause) -> Option<Strin
                  would take more than 4 MiB: use fewer entries or logins"
                     .into()
             }
+            RefusalCause::TooMuchWork => {
+                "the request would hold up a member for too long: split it, or raise \
+                 --request-bytes"
+                    .into()
+            }
             RefusalCause::InheritedAcl => {
                 "the new znode would inherit its parent's ACL, which would not let this client read \
                  it, or is too long: log in, or name an ACL"

@@ -7,7 +7,7 @@ use core::task::Waker;
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::ConnId;
-use otterkeeper_node::base::time::Time;
+use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::flow::{
     AccountId, Accounts, Action, Eviction, Input, Limits, Output, Totals, Window,
 };
@@ -28,6 +28,7 @@ pub(crate) struct Account {
     was_read_refused: Cell<bool>,
     /// The bytes in the kernel's send queue at the last report.
     queued: Cell<usize>,
+    timeout_ms: Cell<u32>,
 }
 
 /// The incident for an eviction, and its cause as a sentence about the client.
@@ -70,6 +71,7 @@ impl NodeHandle {
             has_input: Cell::new(false),
             was_read_refused: Cell::new(false),
             queued: Cell::new(0),
+            timeout_ms: Cell::new(0),
         }
     }
 
@@ -111,6 +113,14 @@ impl Account {
     pub(crate) fn attach(&self, conn: ConnId) {
         if let Some(client) = self.node.shared.clients.borrow_mut().get_mut(&conn) {
             client.account = Some(self.id);
+        }
+    }
+
+    /// Reports the session's timeout, which shows how long the client's reads can wait.
+    pub(crate) fn set_timeout(&self, timeout_ms: u32) {
+        if self.timeout_ms.replace(timeout_ms) != timeout_ms {
+            let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
+            accounts.set_timeout(self.id, Span::from_ms(timeout_ms.into()));
         }
     }
 

@@ -124,7 +124,7 @@ pub(super) struct Shared {
 #[derive(Default)]
 pub(super) struct Queues {
     pub(super) peers: Vec<NodeInput>,
-    pub(super) clients: Vec<NodeInput>,
+    pub(super) clients: VecDeque<NodeInput>,
     /// How many inputs have left `clients` for a step since the start.
     pub(super) stepped: u64,
     /// Connections with a read that was answered beside a step, for the next `Touched`.
@@ -201,6 +201,11 @@ impl Client {
         self.last_input <= stepped && self.behind.is_empty()
     }
 
+    /// Whether further output would have to wait in memory.
+    pub(super) fn is_congested(&self) -> bool {
+        !self.behind.is_empty() || self.sink.is_congested()
+    }
+
     /// Whether all requests that were passed on have their replies, if so many inputs have been stepped.
     pub(super) fn waits_for_nothing(&self, stepped: u64) -> bool {
         self.waiting.is_empty() && self.is_in_step(stepped)
@@ -230,22 +235,13 @@ impl Shared {
 }
 
 impl Queues {
-    /// Takes inputs of clients for a step, until their weight reaches `most`.
-    pub(super) fn take_clients(&mut self, most: usize, inputs: &mut Vec<NodeInput>) -> usize {
-        let mut weight = 0;
-        let taken = self.clients.iter().take_while(|input| {
-            let has_room = weight < most;
-            weight += input.weight();
-            has_room
-        });
-        let count = taken.count();
-        inputs.extend(self.clients.drain(..count));
+    /// A step has taken this many inputs from `clients`.
+    pub(super) fn count_stepped(&mut self, count: usize) {
         self.stepped += count as u64;
         self.since = None;
         if self.clients.is_empty() {
             self.write_bytes = 0;
         }
-        count
     }
 
     pub(super) fn touch(&mut self, conn: ConnId, client: &mut Client) {
@@ -256,7 +252,7 @@ impl Queues {
 
     /// Queues an input of a client connection.
     fn push(&mut self, client: &mut Client, input: NodeInput) {
-        self.clients.push(input);
+        self.clients.push_back(input);
         client.last_input = self.stepped + self.clients.len() as u64;
     }
 }
@@ -588,7 +584,7 @@ impl NodeHandle {
 
     /// Tells the node something in its next step, in order with the inputs of clients.
     pub(crate) fn notify(&self, notice: NodeInput) {
-        self.shared.queues.borrow_mut().clients.push(notice);
+        self.shared.queues.borrow_mut().clients.push_back(notice);
         self.shared.disk.wakeup.notify_one();
     }
 
@@ -608,7 +604,7 @@ impl NodeHandle {
     pub(super) fn take_out(&self, conn: ConnId) -> Option<Client> {
         let client = self.shared.clients.borrow_mut().remove(&conn)?;
         let gone = NodeInput::ClientGone { conn };
-        self.shared.queues.borrow_mut().clients.push(gone);
+        self.shared.queues.borrow_mut().clients.push_back(gone);
         self.shared.disk.wakeup.notify_one();
         Some(client)
     }
@@ -654,7 +650,7 @@ impl NodeHandle {
             let tag = queues.last_admin;
             let (sender, answer) = oneshot::channel();
             queues.admin_requests.insert(tag, sender);
-            queues.clients.push(request(tag));
+            queues.clients.push_back(request(tag));
             (tag, answer)
         };
         let _caller = Caller { handle: self, tag };
@@ -679,7 +675,7 @@ impl NodeHandle {
                 None => None,
             };
             let answer = NodeInput::Identified { question, replica };
-            handle.shared.queues.borrow_mut().clients.push(answer);
+            handle.shared.queues.borrow_mut().clients.push_back(answer);
             handle.shared.disk.wakeup.notify_one();
         });
     }

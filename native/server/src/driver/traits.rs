@@ -55,6 +55,10 @@ pub trait ClientSink {
     fn encoded_reply(&mut self, _tag: u64, _zxid: Index, _reply: Vec<u8>) {}
     /// Sends the event of a watch that fired.
     fn event(&mut self, event: WatchEvent, cursor: WatchCursor);
+    /// Whether the socket has yet to take some of what was sent.
+    fn is_congested(&self) -> bool {
+        false
+    }
     /// Closes the connection after everything that was sent before. This is the last call: the driver has
     /// forgotten the connection.
     fn hangup(&mut self, cause: CloseCause);

@@ -62,6 +62,8 @@ pub(super) enum Purpose {
     LockHolder,
     /// The additional clients of a trouble.
     Load,
+    /// Clients that the trouble kills.
+    Victim,
 }
 
 pub(super) struct Group {
@@ -77,6 +79,7 @@ impl Group {
             Purpose::Writer => "writer",
             Purpose::LockHolder => "lock holder",
             Purpose::Load => "load",
+            Purpose::Victim => "victim",
         })?;
         Ok(Self {
             purpose,
@@ -98,6 +101,7 @@ impl Group {
         totals.expired += count("expired");
         totals.disconnects += count("disconnects");
         totals.requests += count("requests");
+        totals.events += count("events");
         totals.longest_write_ms = totals.longest_write_ms.max(count("longest_write_ms"));
         Ok(())
     }
@@ -111,5 +115,6 @@ pub(super) struct Totals {
     pub(super) expired: usize,
     pub(super) disconnects: usize,
     pub(super) requests: usize,
+    pub(super) events: usize,
     pub(super) longest_write_ms: usize,
 }

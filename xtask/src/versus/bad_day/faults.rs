@@ -16,7 +16,7 @@ use super::run::Run;
 const CPU_SLICE: Duration = Duration::from_millis(25);
 
 /// Both directions of each of these links.
-fn directions(run: &Run, links: &[(usize, usize)]) -> Result<Vec<Arc<Direction>>> {
+pub(super) fn directions(run: &Run, links: &[(usize, usize)]) -> Result<Vec<Arc<Direction>>> {
     let relays = run.ensemble.links()?;
     let both = |(one, other): &(usize, usize)| relays.between(*one, *other);
     Ok(links.iter().flat_map(both).collect())

@@ -2,6 +2,8 @@
 
 use core::fmt;
 
+use crate::versus::observe::Results;
+
 /// What happened to the lock's holder, from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Lock {
@@ -20,19 +22,30 @@ impl Lock {
     }
 }
 
+/// The time of a recovery that did not end within its limit.
+pub(super) const NEVER: f64 = f64::INFINITY;
+
 pub(super) struct Outcome {
     pub(super) disconnects: usize,
     pub(super) expired: usize,
     pub(super) elections: usize,
     pub(super) longest_write_ms: usize,
     pub(super) lock: Lock,
+    /// What only this row measures.
+    pub(super) measurements: Results,
     /// What shows that the trouble took effect.
     pub(super) evidence: String,
 }
 
 impl Outcome {
     pub(super) fn is_worse_than(&self, other: &Self) -> bool {
-        self.disconnects > other.disconnects || self.expired > other.expired
+        self.disconnects > other.disconnects
+            || self.expired > other.expired
+            || (other.has_recovered() && !self.has_recovered())
+    }
+
+    fn has_recovered(&self) -> bool {
+        self.measurements.iter().all(|(_, value)| *value != NEVER)
     }
 
     pub(super) fn cells(&self) -> [String; 5] {
@@ -61,7 +74,20 @@ impl fmt::Display for Outcome {
             "{disconnects} disconnects, {expired} expired, {elections} elections, \
              longest write {write} ms, lock {lock} ({})",
             self.evidence
-        )
+        )?;
+        let mut measurements = self.measurements.iter();
+        measurements.try_for_each(|(label, value)| write!(formatter, "; {label}: {}", cell(*value)))
+    }
+}
+
+/// A measurement, with a decimal only if it is small and not whole.
+pub(super) fn cell(value: f64) -> String {
+    if value == NEVER {
+        "never".to_owned()
+    } else if value < 100.0 && value.fract() != 0.0 {
+        format!("{value:.1}")
+    } else {
+        with_commas(value.round() as usize)
     }
 }
 

@@ -12,6 +12,7 @@ use super::journal::Journal;
 use super::outcome::{Lock, Outcome};
 use crate::versus::client::{CREATE, Client, PERSISTENT, create};
 use crate::versus::ensemble::Ensemble;
+use crate::versus::observe::Results;
 
 /// The znodes that the light clients watch, that a trouble's clients watch, and that is written.
 pub(super) const IDLE: &str = "/idle";
@@ -21,6 +22,11 @@ pub(super) const WRITTEN: &str = "/written";
 const SESSIONS: &str = "/sessions";
 const LOCK: &str = "/lock";
 
+/// The light clients on each member.
+pub(super) const LIGHT_CLIENTS: usize = 100;
+
+/// How long a row is observed at least: longer than ZooKeeper's sync limit of 10 s.
+pub(super) const BRIEF: Duration = Duration::from_secs(13);
 /// How long clients may take to connect, and an ensemble to recover.
 const WAIT_LIMIT: Duration = Duration::from_secs(180);
 pub(super) const POLL: Duration = Duration::from_millis(200);
@@ -36,6 +42,7 @@ pub(super) struct Run {
     pub(super) bystander: usize,
     /// Cuts that last until the row has been counted.
     pub(super) cuts: Vec<Cut>,
+    pub(super) measurements: Results,
     first_term: u64,
     started: Instant,
 }
@@ -67,6 +74,7 @@ impl Run {
             follower,
             bystander,
             cuts: Vec::new(),
+            measurements: Vec::new(),
             groups: Vec::new(),
             first_term: 0,
             started: Instant::now(),
@@ -78,6 +86,11 @@ impl Run {
         self.groups
             .push(Group::start(purpose, plan, &self.journal)?);
         self.wait_for_clients()
+    }
+
+    /// Kills the victims, without closing their sessions. They no longer count.
+    pub(super) fn kill_victims(&mut self) {
+        self.groups.retain(|group| group.purpose != Purpose::Victim);
     }
 
     /// Waits until each client has a connection, or knows that its session has expired.
@@ -94,6 +107,23 @@ impl Run {
             );
             thread::sleep(POLL);
         }
+    }
+
+    /// Waits until the clients of a member that has exited have found another one.
+    pub(super) fn wait_for_move(&mut self, clients: usize) -> Result<String> {
+        retry(|| {
+            let disconnects = self.totals(None)?.disconnects;
+            ensure!(
+                disconnects >= clients,
+                "only {disconnects} clients lost their member"
+            );
+            Ok(())
+        })?;
+        self.wait_for_clients()?;
+        Ok(format!(
+            "its clients had moved after {:.1?}",
+            self.elapsed()
+        ))
     }
 
     /// The totals of the groups with this purpose, or of all.
@@ -169,6 +199,7 @@ impl Run {
             elections: (term - self.first_term) as usize,
             longest_write_ms: all.longest_write_ms,
             lock,
+            measurements: self.measurements,
             evidence,
         })
     }

@@ -8,20 +8,17 @@ use otterkeeper_rig::child::{Signal, signal};
 use otterkeeper_rig::server::word;
 
 use super::clients::{Programs, Purpose};
-use super::faults;
-use super::run::{IDLE, POLL, Run, WATCHED, WRITTEN, retry};
+use super::run::{BRIEF, IDLE, LIGHT_CLIENTS, POLL, Run, WATCHED, WRITTEN, retry};
+use super::{faults, recoveries};
 use crate::versus::client::{Client, SET_DATA, set};
 use crate::versus::ensemble::Setup;
 
-/// How long a row is observed at least: longer than ZooKeeper's sync limit of 10 s.
-const BRIEF: Duration = Duration::from_secs(13);
-/// The same for lasting troubles: that limit, a session's timeout, and ZooKeeper's tick.
+/// How long a lasting trouble is observed: ZooKeeper's sync limit and tick, and a session timeout.
 const LASTING: Duration = Duration::from_secs(45);
 /// How long the watchers may take to read a change.
 const READ_LIMIT: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_secs(3);
 
-const LIGHT_CLIENTS: usize = 100;
 const MOVING_CLIENTS: usize = 10_000;
 const HERD_CLIENTS: usize = 500;
 const HERD_VALUE_BYTES: usize = 1_000_000;
@@ -50,6 +47,10 @@ pub(super) enum Trouble {
     LeaderKilled,
     LeaderStopped,
     LeaderSilent,
+    DeadHolder,
+    ZoneLost,
+    WatchesRestored,
+    SlowJoiner,
 }
 
 impl Trouble {
@@ -73,6 +74,10 @@ impl Trouble {
             Self::LeaderKilled,
             Self::LeaderStopped,
             Self::LeaderSilent,
+            Self::DeadHolder,
+            Self::ZoneLost,
+            Self::WatchesRestored,
+            Self::SlowJoiner,
         ];
         stalls.chain(others).collect()
     }
@@ -98,6 +103,10 @@ impl Trouble {
             Self::LeaderKilled => "the leader is killed",
             Self::LeaderStopped => "the leader is stopped gracefully",
             Self::LeaderSilent => "the leader falls silent",
+            Self::DeadHolder => "a dead lock holder while all links stall for 1 s every 5 s",
+            Self::ZoneLost => "a zone is lost under 800 recursive watchers",
+            Self::WatchesRestored => "1,000 clients restore 1,000 watches each",
+            Self::SlowJoiner => "a joiner copies 18 MB at 250 kB/s",
         };
         name.to_owned()
     }
@@ -117,6 +126,8 @@ impl Trouble {
                 | Self::MemberLost { .. }
                 | Self::Herd
                 | Self::RollingRestart
+                | Self::ZoneLost
+                | Self::WatchesRestored
         )
     }
 
@@ -131,6 +142,8 @@ impl Trouble {
                 | Self::SlowDisks
                 | Self::QuarterCore
                 | Self::LeaderSilent
+                | Self::DeadHolder
+                | Self::SlowJoiner
         )
     }
 
@@ -148,7 +161,9 @@ impl Trouble {
             | Self::AllStall(_)
             | Self::CutOff
             | Self::FollowersApart
-            | Self::LossyLink => setup.has_faulty_links = true,
+            | Self::LossyLink
+            | Self::DeadHolder
+            | Self::SlowJoiner => setup.has_faulty_links = true,
             Self::SlowDisk | Self::SlowDisks => {
                 setup.has_faulty_disks = true;
                 // By default, the row would end before the scrubber reads anything.
@@ -176,6 +191,12 @@ impl Trouble {
         let from_leader = in_order(&servers, [leader, bystander, follower]);
         let from_bystander = in_order(&servers, [bystander, follower, leader]);
 
+        match self {
+            Self::ZoneLost => recoveries::prepare_zone(run, programs, &from_leader)?,
+            Self::WatchesRestored => recoveries::prepare_watches(run, programs, &from_follower)?,
+            Self::SlowJoiner => recoveries::prepare_tree(run)?,
+            _ => {}
+        }
         let loads = match self {
             // Nine in ten are on the leader. With all of them, it would exceed its default limit on
             // connections. Two processes need fewer open files each.
@@ -206,7 +227,8 @@ impl Trouble {
             | Self::Watchers
             | Self::LeaderKilled
             | Self::LeaderStopped
-            | Self::LeaderSilent => &from_leader,
+            | Self::LeaderSilent
+            | Self::ZoneLost => &from_leader,
             _ => &from_follower,
         };
         run.connect(Purpose::LockHolder, programs.lock_holder(holder))?;
@@ -244,16 +266,16 @@ impl Trouble {
             }
             Self::MemberLost { .. } => {
                 run.ensemble.kill(follower);
-                wait_for_move(run, MOVING_CLIENTS + LIGHT_CLIENTS)
+                run.wait_for_move(MOVING_CLIENTS + LIGHT_CLIENTS)
             }
             Self::RollingRestart => restart_in_turn(run),
             Self::LeaderKilled => {
                 run.ensemble.kill(leader);
-                wait_for_move(run, LIGHT_CLIENTS)
+                run.wait_for_move(LIGHT_CLIENTS)
             }
             Self::LeaderStopped => {
                 run.ensemble.terminate(leader)?;
-                wait_for_move(run, LIGHT_CLIENTS)
+                run.wait_for_move(LIGHT_CLIENTS)
             }
             Self::LeaderSilent => {
                 let evidence = faults::freeze(run, leader, LASTING);
@@ -261,6 +283,10 @@ impl Trouble {
                 run.ensemble.kill(leader);
                 evidence
             }
+            Self::DeadHolder => recoveries::abandon_lock(run, &all_links),
+            Self::ZoneLost => recoveries::lose_zone(run),
+            Self::WatchesRestored => recoveries::restore_watches(run),
+            Self::SlowJoiner => recoveries::join_slowly(run, follower_links),
         }?;
         run.wait_until(BRIEF);
         Ok(evidence)
@@ -299,20 +325,6 @@ fn notify(run: &mut Run, bytes: usize, link_time: Duration) -> Result<String> {
         "{readers} of {} watchers read the change in {time:.1?}",
         load.clients
     ))
-}
-
-/// Waits until the clients of a member that has exited have found another one.
-fn wait_for_move(run: &mut Run, clients: usize) -> Result<String> {
-    retry(|| {
-        let disconnects = run.totals(None)?.disconnects;
-        ensure!(
-            disconnects >= clients,
-            "only {disconnects} clients lost their member"
-        );
-        Ok(())
-    })?;
-    run.wait_for_clients()?;
-    Ok(format!("its clients had moved after {:.1?}", run.elapsed()))
 }
 
 /// Restarts each member, the leader last, once the previous one serves and the clients have moved.

@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 
@@ -27,6 +27,8 @@ const RELAXED_CHECK_EVERY: Span = Span::from_ms(2_000);
 const IDLE_CHECKS: u32 = 15;
 /// A new backlog first fills the client's own buffers, which says nothing about its speed.
 const WARM_UP_CHECKS: u32 = 2;
+/// A client that takes a large reply within this time reads promptly.
+const PROMPT: Span = Span::from_ms(200);
 /// How long a client may take nothing while memory is short, however busy the link is.
 const CONTENDED_STALL_LIMIT: Span = Span::from_ms(10_000);
 /// The same for a download, whatever the memory. There are few, and they hold little.
@@ -75,6 +77,7 @@ struct Progress {
     /// The part of `taken` that earlier checks have seen.
     checked: usize,
     checks: u32,
+    begun: Time,
     taken_at: Time,
 }
 
@@ -98,6 +101,12 @@ pub(super) struct Unsent {
     called: usize,
     downloads: usize,
     line: WaitingLine,
+    /// The session timeouts of the connections on ZooKeeper's protocol that have read.
+    timeouts: BTreeMap<AccountId, Span>,
+    /// The connections that took their last large reply promptly.
+    prompt: BTreeSet<AccountId>,
+    /// The one connection that was called ahead of the line.
+    urgent: Option<AccountId>,
     /// The bytes of the backlogs that were emptied since the last check.
     delivered: usize,
     /// Rises with each check at which reads wait beside an idle link, and falls with each other.
@@ -119,6 +128,9 @@ impl Unsent {
             called: 0,
             downloads: 0,
             line: WaitingLine::new(allowance),
+            timeouts: BTreeMap::new(),
+            prompt: BTreeSet::new(),
+            urgent: None,
             delivered: 0,
             idle_checks: 0,
             checked_at: Time(0),
@@ -154,7 +166,11 @@ impl Unsent {
             is_modest && self.line.is_empty() && self.used() + bytes <= self.allowance / 2
         } else {
             let weight = self.line.weight_of(bytes);
-            self.line.admits(id, weight, self.used(), now())
+            let is_admitted = self.line.admits(id, weight, self.used(), now());
+            if !is_admitted && self.is_urgent(id) {
+                self.line.set_urgent(id);
+            }
+            is_admitted
         };
         if is_admitted && (is_called || bytes >= self.limits.socket) {
             self.update(id, |reader| {
@@ -165,21 +181,50 @@ impl Unsent {
         is_admitted
     }
 
+    pub(super) fn set_timeout(&mut self, id: AccountId, timeout: Span) {
+        self.timeouts.insert(id, timeout);
+    }
+
+    /// Whether a read should not wait for slow readers: its client is known to read promptly, or
+    /// gives up sooner than one of them. Pongs do not keep every client waiting.
+    fn is_urgent(&self, id: AccountId) -> bool {
+        let gives_up_sooner = |own: &Span| {
+            let mut slow = self
+                .readers
+                .iter()
+                .filter(|(_, reader)| reader.progress.is_some());
+            slow.any(|(other, _)| self.timeouts.get(other) > Some(own))
+        };
+        self.prompt.contains(&id) || self.timeouts.get(&id).is_some_and(gives_up_sooner)
+    }
+
     pub(super) fn stop_waiting(&mut self, id: AccountId) {
         self.line.leave(id);
         self.update(id, |reader| reader.called = 0);
     }
 
     /// Events and downloads count only up to a quarter, so that they cannot hold up large reads for
-    /// good.
+    /// good. Nor does the urgent read count, because its client may stall after all.
     fn used(&self) -> usize {
-        self.replies + (self.events + self.downloads).min(self.allowance / 4)
+        let urgent = self.urgent.and_then(|id| self.readers.get(&id));
+        self.replies - urgent.map_or(0, |reader| self.line.weight_of(reader.replies()))
+            + (self.events + self.downloads).min(self.allowance / 4)
     }
 
     pub(super) fn report(&mut self, id: AccountId, output: Output, now: Time) {
         let is_blocked = output.unsent() > 0 && !output.awaits_server;
-        let mut delivered = 0;
+        let (mut delivered, mut is_prompt) = (0, None);
+        let socket = self.limits.socket;
         self.update(id, |reader| {
+            if reader.replies() + output.taken >= socket
+                && output.unsent() + output.expected + reader.called == 0
+            {
+                let begun = reader
+                    .progress
+                    .as_ref()
+                    .map_or(now, |progress| progress.begun);
+                is_prompt = Some(now.since(begun) <= PROMPT);
+            }
             if reader.events() == 0 {
                 reader.events_since = now;
             }
@@ -198,6 +243,7 @@ impl Unsent {
                         taken: 0,
                         checked: 0,
                         checks: 0,
+                        begun: now,
                         taken_at: now,
                     });
                 }
@@ -205,10 +251,17 @@ impl Unsent {
             }
         });
         self.delivered = self.delivered.saturating_add(delivered);
+        if is_prompt == Some(true) {
+            self.prompt.insert(id);
+        } else if is_prompt.is_some() {
+            self.prompt.remove(&id);
+        }
     }
 
     pub(super) fn forget(&mut self, id: AccountId) {
         self.line.leave(id);
+        self.timeouts.remove(&id);
+        self.prompt.remove(&id);
         self.update(id, |reader| *reader = Reader::default());
     }
 
@@ -244,6 +297,19 @@ impl Unsent {
         while self.called < self.limits.step
             && let Some((id, weight)) = self.line.call(self.used(), now)
         {
+            self.update(id, |reader| reader.called = weight);
+            act(id, Action::Wake);
+        }
+        let is_reading = |id: &AccountId| {
+            self.readers
+                .get(id)
+                .is_some_and(|reader| reader.replies() > 0)
+        };
+        self.urgent = self.urgent.filter(is_reading);
+        if self.urgent.is_none()
+            && let Some((id, weight)) = self.line.call_urgent(self.used())
+        {
+            self.urgent = Some(id);
             self.update(id, |reader| reader.called = weight);
             act(id, Action::Wake);
         }

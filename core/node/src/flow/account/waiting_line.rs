@@ -1,6 +1,6 @@
 //! The connections that wait for memory, to build a large reply or to receive a large request.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::AccountId;
 use crate::base::time::{Span, Time};
@@ -13,6 +13,8 @@ pub(super) struct WaitingLine {
     /// The waiters and their weights, by order of arrival.
     waiters: BTreeMap<u64, (AccountId, usize)>,
     arrivals: BTreeMap<AccountId, u64>,
+    /// The arrivals of the waiters that may use the spare room.
+    urgent: BTreeSet<u64>,
     last_arrival: u64,
     weight: usize,
     /// The oldest and the newest waiter alternate. Nobody starves, and a newcomer does not wait
@@ -27,6 +29,7 @@ impl WaitingLine {
             limit,
             waiters: BTreeMap::new(),
             arrivals: BTreeMap::new(),
+            urgent: BTreeSet::new(),
             last_arrival: 0,
             weight: 0,
             calls_newest: false,
@@ -81,8 +84,23 @@ impl WaitingLine {
         Some((id, weight))
     }
 
+    pub(super) fn set_urgent(&mut self, id: AccountId) {
+        self.urgent.extend(self.arrivals.get(&id));
+    }
+
+    /// Removes the oldest urgent waiter if it fits into the room that other work has left.
+    pub(super) fn call_urgent(&mut self, used: usize) -> Option<(AccountId, usize)> {
+        let &(id, weight) = self.waiters.get(self.urgent.first()?)?;
+        (used.saturating_add(weight) <= self.limit).then(|| {
+            self.leave(id);
+            (id, weight)
+        })
+    }
+
     pub(super) fn leave(&mut self, id: AccountId) {
-        let arrival = self.arrivals.remove(&id);
+        let arrival = self.arrivals.remove(&id).inspect(|arrival| {
+            self.urgent.remove(arrival);
+        });
         if let Some((_, weight)) = arrival.and_then(|arrival| self.waiters.remove(&arrival)) {
             self.weight -= weight;
         }

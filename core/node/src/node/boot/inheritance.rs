@@ -117,9 +117,7 @@ impl Inheritance {
         self.state.raise_level(self.level);
         // Timestamps never fall, so one date in the future would stop the new cluster's time.
         self.stamp = self.stamp.min(now);
-        for session in self.sessions {
-            self.state.import_session(session);
-        }
+        self.state.import_sessions(self.sessions);
         lock_wait::mark(
             &mut self.state,
             self.waits && !Flaw::RestoreServesAtOnce.is(flaw),

@@ -93,8 +93,9 @@ impl Clients {
     /// Whether the driver builds the reply to these reads on another thread.
     pub(super) fn is_long(&self, reads: &[Read], replica: &Replica) -> bool {
         let bytes = |read| flow::read_bytes(read, replica.machine.tree());
-        self.defers_from
-            .is_some_and(|from| from <= reads.iter().map(bytes).sum())
+        self.defers_from.is_some_and(|from| {
+            replica.machine.are_costly(reads) || from <= reads.iter().map(bytes).sum()
+        })
     }
 
     /// Whether freezing the tree for this list is cheaper than copying its names. The entries that

@@ -108,7 +108,7 @@ impl Keepalive {
             Some((term, at)) if term == replica.raft.term() => at + replica.config.retry,
             Some(_) => Time(0),
             None if self.touched.is_empty() && !self.probes => Time::NEVER,
-            None => self.reported_at + Span(replica.config.session_min.0 / 8),
+            None => self.reported_at + replica.config.report_interval(),
         }
     }
 

@@ -18,6 +18,10 @@ use crate::request::{
 };
 use crate::wire;
 
+/// The work of a step after which further replies wait for the next. One confirmation or write can
+/// release the reads of all connections at once.
+const STEP_COST: u64 = 24_000;
+
 /// The next thing to do on a connection.
 enum Due {
     Reply(SessionId, u64, PendingReply),
@@ -37,8 +41,9 @@ impl Clients {
         let can_be_now = match request {
             Request::Read(read) => self.needs_no_step(read, replica),
             Request::MultiRead(reads) => !self.is_long(reads, replica),
-            Request::List(list) => !list.latest,
-            Request::Explain(_) | Request::Ping => true,
+            Request::List(list) => !list.latest && !replica.machine.has_costly_acl(&list.path),
+            Request::Explain(_) => !replica.machine.has_long_acls(),
+            Request::Ping => true,
             _ => false,
         };
         if !can_be_now {
@@ -90,6 +95,9 @@ impl Clients {
         replica: &'a Replica,
     ) -> Option<DataNow<'a>> {
         let (_, ids) = self.reader(now, conn, replica)?;
+        if self.defers_from.is_some() && replica.machine.has_costly_acl(path) {
+            return None;
+        }
         let znode = replica.machine.open_znode(path, Acl::READ, ids);
         if let (Ok((_, Some(data))), Some(from)) = (&znode, self.defers_from)
             && from <= data.len()
@@ -111,7 +119,7 @@ impl Clients {
     ) -> Option<(SessionId, &[Identity])> {
         // Each request must be counted where there is a limit.
         let is_counted = 0 < replica.config.requests_per_second;
-        if is_counted || replica.halted {
+        if is_counted || replica.halted || self.is_matching() {
             return None;
         }
         let client = self.conns.get(&conn)?;
@@ -178,11 +186,29 @@ impl Clients {
 
     /// Answers the first requests of a connection, up to one that must wait.
     pub(super) fn serve(&mut self, conn: ConnId, replica: &mut Replica) {
+        if let Some(matching) = &mut self.matching {
+            matching.waiting.insert(conn);
+            return;
+        }
         while let Some(due) = self.next_due(conn) {
-            let (session, tag, pending) = match due {
+            let (session, tag, mut pending) = match due {
                 Due::Reply(session, tag, pending) => (session, tag, pending),
                 Due::Close(reason) => return self.close(conn, reason, replica),
             };
+            let must_pause = match &mut pending {
+                _ if replica.work() >= self.work_before_step + STEP_COST => true,
+                PendingReply::Local(_, Request::SetWatches(had), seen) => {
+                    self.restore_slice(conn, had, *seen, replica)
+                }
+                _ => false,
+            };
+            if must_pause {
+                if let Some(client) = self.conns.get_mut(&conn) {
+                    client.replies.put_back(tag, pending);
+                    self.matching.get_or_insert_default().waiting.insert(conn);
+                }
+                return;
+            }
             if self.defer((conn, session), tag, &pending, replica) {
                 continue;
             }

@@ -78,6 +78,11 @@ impl ReplyQueue {
         self.0.push_back((tag, pending));
     }
 
+    /// Makes a request the first again.
+    pub(super) fn put_back(&mut self, tag: u64, pending: PendingReply) {
+        self.0.push_front((tag, pending));
+    }
+
     /// Takes the first request with its tag, if it can be answered. Confirmations up to `passed` have come.
     pub(super) fn next(&mut self, passed: u64) -> Option<(u64, PendingReply)> {
         self.0.pop_front_if(|(_, pending)| pending.is_ready(passed))

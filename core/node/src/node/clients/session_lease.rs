@@ -2,14 +2,17 @@
 //! that it lives.
 // See docs/design-rules.md#session-leases.
 
-use alloc::collections::BTreeMap;
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::mem;
 
 use super::Clients;
-use crate::base::id::{ConnId, NodeId, SessionId};
+use super::events::{Burst, Events};
+use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
 use crate::config::{Flaw, LEASE_LEVEL, NodeConfig};
+use crate::node::access::Identities;
 use crate::node::cause::CloseCause;
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
@@ -17,6 +20,8 @@ use crate::wire::message::PeerMessage;
 
 /// Replies and events that one connection may hold back. Beyond this limit it is closed.
 const HELD_OUTPUTS: usize = 100_000;
+/// The work for the last events of a connection that its client closes. The rest are dropped.
+const LAST_EVENTS_COST: u64 = 256;
 /// About the memory of a held event beside its path.
 const EVENT_BYTES: usize = 128;
 
@@ -25,20 +30,54 @@ const EVENT_BYTES: usize = 128;
 pub(super) struct Lease {
     /// `Time::NEVER` for a connection that needs no lease.
     until: Time,
-    held: Vec<NodeOutput>,
+    held: VecDeque<Held>,
+}
+
+/// It is small, because many connections may each hold many bursts.
+#[derive(Clone)]
+enum Held {
+    Output(Box<NodeOutput>),
+    /// A burst whose turn has not come, and who the client was at its time.
+    Burst(Arc<Burst>, Identities),
+    Events(Box<Events>),
 }
 
 impl Lease {
     pub(super) const fn unlimited() -> Self {
         Self {
             until: Time::NEVER,
-            held: Vec::new(),
+            held: VecDeque::new(),
         }
     }
 
     /// Whether the next output can be sent at once.
-    pub(super) const fn allows(&self, now: Time) -> bool {
-        now.0 < self.until.0 && self.held.is_empty()
+    pub(super) fn allows(&self, now: Time) -> bool {
+        !self.has_ended(now) && self.held.is_empty()
+    }
+
+    pub(super) const fn has_ended(&self, now: Time) -> bool {
+        now.0 >= self.until.0
+    }
+
+    pub(super) fn hold_events(&mut self, events: Events) {
+        self.held.push_back(Held::Events(Box::new(events)));
+    }
+
+    pub(super) fn hold_burst(&mut self, burst: Arc<Burst>, ids: Identities) {
+        self.held.push_back(Held::Burst(burst, ids));
+    }
+
+    pub(super) fn drop_held(&mut self) {
+        self.held.clear();
+    }
+
+    /// The entry of the oldest burst whose events wait here.
+    pub(super) fn oldest_burst(&self) -> Option<Index> {
+        self.held.iter().find_map(|held| match held {
+            Held::Events(events) => events.burst_index(),
+            Held::Burst(burst, _) => Some(burst.index()),
+            Held::Output(_) => None,
+        })
     }
 
     /// Sets the lease of a session whose timeout at the leader began no earlier than `since`.
@@ -67,6 +106,7 @@ const fn receiver(output: &NodeOutput) -> Option<ConnId> {
 impl Clients {
     pub(in crate::node) fn begin_step(&mut self, replica: &Replica) {
         self.checked = replica.out.len();
+        self.work_before_step = replica.work();
         self.stale_watches.begin_step(&mut self.watches);
         // Not when a connection is closed, because the driver may still get replies for it from that step.
         let conns = &self.conns;
@@ -80,6 +120,9 @@ impl Clients {
 
     /// Moves the new outputs for connections without a lease out of the step, to be sent after the next renewal.
     pub(in crate::node) fn hold_unleased(&mut self, replica: &mut Replica) {
+        if self.checked == replica.out.len() {
+            return;
+        }
         let (conns, now) = (&mut self.conns, replica.now);
         let (mut allowed, mut overflowed) = (None, Vec::new());
         let new = replica.out.extract_if(self.checked.., |output| {
@@ -97,8 +140,8 @@ impl Clients {
                 if let NodeOutput::Notify { event, .. } = &output {
                     *self.held_events.entry(conn).or_default() += EVENT_BYTES + event.path.len();
                 }
-                client.lease.held.push(output);
-                overflowed.extend((client.lease.held.len() == HELD_OUTPUTS).then_some(conn));
+                client.lease.held.push_back(Held::Output(Box::new(output)));
+                overflowed.extend((client.lease.held.len() >= HELD_OUTPUTS).then_some(conn));
             }
         }
         self.checked = replica.out.len();
@@ -116,16 +159,61 @@ impl Clients {
         if client.lease.allows(replica.now) {
             return;
         }
-        let mut held = mem::take(&mut client.lease.held);
         let is_its = |output: &mut NodeOutput| receiver(output) == Some(conn);
-        held.extend(replica.out.extract_if(self.checked.., is_its));
+        let new = replica.out.extract_if(self.checked.., is_its);
+        client
+            .lease
+            .held
+            .extend(new.map(Box::new).map(Held::Output));
         if matches!(
             reason,
             CloseCause::Closed | CloseCause::AuthFailed | CloseCause::Refused
-        ) && held.len() < HELD_OUTPUTS
+        ) && client.lease.held.len() < HELD_OUTPUTS
         {
-            replica.out.append(&mut held);
+            self.send_held(conn, LAST_EVENTS_COST, replica);
         }
+    }
+
+    /// Sends what a connection with a lease has held back, with at most this much work for events
+    /// that are still to be made. Returns whether that was all.
+    pub(super) fn release(&mut self, conn: ConnId, work: u64, replica: &mut Replica) -> bool {
+        // Outputs of this step must queue behind those that are held already.
+        self.hold_unleased(replica);
+        let is_done = self.send_held(conn, work, replica);
+        self.checked = replica.out.len();
+        is_done
+    }
+
+    fn send_held(&mut self, conn: ConnId, work: u64, replica: &mut Replica) -> bool {
+        let Some(Lease { held, .. }) = self.conns.get_mut(&conn).map(|client| &mut client.lease)
+        else {
+            return true;
+        };
+        let limit = replica.work() + work;
+        while let Some(next) = held.pop_front() {
+            match next {
+                Held::Output(output) => {
+                    if let NodeOutput::Notify { event, .. } = &*output
+                        && let Some(bytes) = self.held_events.get_mut(&conn)
+                    {
+                        *bytes = bytes.saturating_sub(EVENT_BYTES + event.path.len());
+                    }
+                    replica.out.push(*output);
+                }
+                Held::Burst(burst, ids) => {
+                    held.push_front(Held::Events(Box::new(Events::of_burst(conn, ids, burst))));
+                }
+                Held::Events(mut events) => {
+                    if !events.emit(limit, replica) {
+                        held.push_front(Held::Events(events));
+                        return false;
+                    }
+                }
+            }
+        }
+        *held = VecDeque::new();
+        self.held_events.remove(&conn);
+        true
     }
 
     /// The number of replies and events that wait for a lease.
@@ -162,24 +250,32 @@ impl Clients {
         let Some((sessions, since)) = self.keepalive.confirmed(number) else {
             return;
         };
-        // Outputs of this step must queue behind those that are held already.
+        // The outputs so far were made under the old leases.
         self.hold_unleased(replica);
         for session in sessions {
-            if refused.binary_search(&session).is_err()
-                && let Some(conn) = self.serving.get(&session)
-                && let Some(client) = self.conns.get_mut(conn)
+            if let Some(&conn) = self.serving.get(&session)
+                && let Some(client) = self.conns.get_mut(&conn)
                 && let Some(known) = replica.machine.session(session)
                 // An earlier report was about the session's previous connection.
                 && client.asked_at <= since
             {
+                if refused.binary_search(&session).is_ok() {
+                    // The removal of its mark may still be on the way to the disks.
+                    if !replica.machine.sessions.is_revoked(session) {
+                        self.keepalive.touch(session);
+                    }
+                    continue;
+                }
                 client.lease.begin(since, known.timeout_ms, &replica.config);
-                if replica.now < client.lease.until {
-                    replica.out.append(&mut client.lease.held);
-                    self.held_events.remove(conn);
-                } else if !client.lease.held.is_empty() {
+                if client.lease.held.is_empty() {
+                    continue;
+                }
+                if client.lease.has_ended(replica.now) {
                     // The confirmation took longer than the lease lasts.
                     self.keepalive.touch(session);
                     self.keepalive.hurry();
+                } else {
+                    self.release(conn, 0, replica);
                 }
             }
         }

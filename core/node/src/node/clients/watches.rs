@@ -2,8 +2,10 @@
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
+use alloc::vec::Vec;
 
-use super::{Clients, may_see};
+use super::Clients;
+use super::events::Events;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::config::Flaw;
 use crate::node::cause::{Failure, RefusalCause};
@@ -14,8 +16,26 @@ use crate::request::{
     Acl, Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchCursor,
     WatchEvent, WatchKind, WatchMode,
 };
-use crate::service::command::Change;
+use crate::service::machine::cost_of_path;
 use crate::service::watch::Watches;
+
+/// The most watches of one request that are restored at once.
+const SLICE: usize = 4_000;
+
+fn cursor(zxid: Index, seen: Option<u32>) -> WatchCursor {
+    seen.map_or(zxid.into(), |seen| WatchCursor::new(zxid, seen))
+}
+
+/// The lists of a request, those of one-shot watches first.
+const fn lists(had: &mut SetWatches) -> [&mut Vec<String>; 5] {
+    [
+        &mut had.data,
+        &mut had.exist,
+        &mut had.child,
+        &mut had.persistent,
+        &mut had.recursive,
+    ]
+}
 
 const fn watch_kind(read: &Read) -> WatchKind {
     match read.kind {
@@ -89,6 +109,18 @@ impl Clients {
         had: &SetWatches,
         replica: &Replica,
     ) -> Result<(), Failure> {
+        let limit = replica.config.watches_per_connection as usize;
+        let lists = [
+            &had.data,
+            &had.exist,
+            &had.child,
+            &had.persistent,
+            &had.recursive,
+        ];
+        let most = self.watches.count_of(conn) + lists.map(Vec::len).iter().sum::<usize>();
+        if limit == 0 || most <= limit {
+            return Ok(());
+        }
         let count_new = |kind, lists: &[&[String]]| {
             let paths = lists.iter().copied().flatten();
             let new = paths.filter(|path| !self.watches.has(conn, kind, path));
@@ -98,11 +130,64 @@ impl Clients {
             + count_new(WatchKind::Children, &[&had.child])
             + count_new(WatchKind::Persistent, &[&had.persistent])
             + count_new(WatchKind::Recursive, &[&had.recursive]);
-        let limit = replica.config.watches_per_connection as usize;
-        if limit != 0 && self.watches.count_of(conn) + new > limit {
+        if self.watches.count_of(conn) + new > limit {
             return Err(RefusalCause::WatchLimit.into());
         }
         Ok(())
+    }
+
+    /// Restores one slice of a request's watches, if it has more than that. Returns whether it did.
+    pub(super) fn restore_slice(
+        &mut self,
+        conn: ConnId,
+        had: &mut SetWatches,
+        seen: Option<u32>,
+        replica: &mut Replica,
+    ) -> bool {
+        // A replay must see all persistent watches at once.
+        let is_zookeeper = self
+            .conns
+            .get(&conn)
+            .is_some_and(|client| client.is_zookeeper);
+        let count = if is_zookeeper { 5 } else { 3 };
+        let is_acceptable = |had: &SetWatches| {
+            (seen.is_none() || had.zxid <= replica.zxid())
+                && self.check_restored_watches(conn, had, replica).is_ok()
+        };
+        let Some(position) = lists(had)[..count].iter().position(|list| !list.is_empty()) else {
+            return false;
+        };
+        if lists(had).map(|list| list.len()).iter().sum::<usize>() <= SLICE || !is_acceptable(had) {
+            return false;
+        }
+        let mut slice = SetWatches {
+            zxid: had.zxid,
+            ..SetWatches::default()
+        };
+        let mut all = lists(had);
+        let list = &mut all[position];
+        lists(&mut slice)[position].extend(list.drain(..SLICE.min(list.len())));
+        self.restore_watches(conn, slice, seen, replica);
+        true
+    }
+
+    /// Returns whether no event of a persistent watch is missing.
+    fn restore_watches(
+        &mut self,
+        conn: ConnId,
+        mut had: SetWatches,
+        seen: Option<u32>,
+        replica: &mut Replica,
+    ) -> bool {
+        let since = cursor(had.zxid, seen);
+        had.zxid = since.completed();
+        replica.spent += lists(&mut had)
+            .iter()
+            .flat_map(|list| list.iter())
+            .map(|path| cost_of_path(path))
+            .sum::<u64>();
+        self.restore_one_shot_watches(conn, &had, since, replica);
+        self.restore_persistent_watches(conn, &had, since, replica)
     }
 
     /// Answers a request from the state and the watches of this node.
@@ -115,7 +200,6 @@ impl Clients {
         ids: &[Identity],
         replica: &mut Replica,
     ) -> Result<Response, Failure> {
-        let cursor = |zxid: Index| seen.map_or(zxid.into(), |seen| WatchCursor::new(zxid, seen));
         match request {
             Request::MultiRead(reads) => replica.multi_read(session, &reads, ids),
             Request::List(list) => Ok(replica.list(&list, ids)?),
@@ -130,22 +214,25 @@ impl Clients {
                 if since.is_some_and(|zxid| replica.zxid() < zxid) {
                     return Err(Error::BadArguments.into());
                 }
-                let hears = |change: &Change| hears(&path, mode, change);
-                let complete =
-                    since.is_none_or(|zxid| self.replay(conn, cursor(zxid), hears, replica));
+                let complete = since.is_none_or(|zxid| {
+                    let mut added = Watches::new();
+                    added.add_persistent(conn, mode, &path);
+                    self.replay(conn, cursor(zxid, seen), added, replica)
+                });
                 self.watches.add_persistent(conn, mode, &path);
                 Ok(Response::Watching { complete })
             }
-            Request::SetWatches(mut had) => {
+            Request::SetWatches(had) => {
                 // The changes that the client has seen would arrive again when they are applied.
                 if seen.is_some() && had.zxid > replica.zxid() {
                     return Err(Error::BadArguments.into());
                 }
-                let since = cursor(had.zxid);
-                had.zxid = since.completed();
                 self.check_restored_watches(conn, &had, replica)?;
-                self.restore_one_shot_watches(conn, &had, since, replica);
-                let complete = self.restore_persistent_watches(conn, &had, since, replica);
+                if (had.persistent.len() + had.recursive.len()) as u64 > replica.config.write_cost()
+                {
+                    return Err(RefusalCause::TooMuchWork.into());
+                }
+                let complete = self.restore_watches(conn, had, seen, replica);
                 Ok(Response::WatchesSet { complete })
             }
             Request::CheckWatches { path, kind } => {
@@ -165,28 +252,20 @@ impl Clients {
         }
     }
 
-    /// Sends events for the changes after `since` that a watch would have heard. Returns false if
-    /// the history does not reach so far back.
+    /// Sends events for the changes after `since` that these watches would have heard. Returns
+    /// false if the history does not reach so far back.
     fn replay(
-        &self,
+        &mut self,
         conn: ConnId,
         since: WatchCursor,
-        hears: impl Fn(&Change) -> bool,
+        watches: Watches,
         replica: &mut Replica,
     ) -> bool {
-        let mut cursor = WatchCursor::from(since.completed());
-        replica.history.since(since.completed(), |zxid, change| {
-            cursor = cursor.next(zxid);
-            if cursor > since && hears(change) && may_see(&self.conns, conn, change) {
-                let (kind, path) = (change.kind, change.path.clone());
-                let event = WatchEvent { kind, path, zxid };
-                replica.out.push(NodeOutput::Notify {
-                    conn,
-                    event,
-                    cursor,
-                });
-            }
-        })
+        let ids = self.conns.get(&conn).map(|client| client.ids.clone());
+        let missed = ids.and_then(|ids| Events::missed(conn, ids, watches, since, replica));
+        missed
+            .map(|events| self.queue_events(conn, events, replica))
+            .is_some()
     }
 
     /// Registers the one-shot watches of an earlier connection again. A watch whose znode has changed since then fires
@@ -244,10 +323,7 @@ impl Clients {
         {
             return true;
         }
-        // A client with very many watches restores them by several requests. Each replays the events of its own.
-        let mut restored = Watches::new();
         for (mode, path) in persistent.clone().chain(recursive.clone()) {
-            restored.add_persistent(conn, mode, path);
             self.watches.add_persistent(conn, mode, path);
         }
         // A ZooKeeper client cannot say which events it has received.
@@ -258,8 +334,13 @@ impl Clients {
         if is_zookeeper && !replica.config.has(Flaw::ReplaysFromClientZxid) {
             return false;
         }
-        let hears = |change: &Change| restored.fires_for(conn, change);
-        if self.replay(conn, since, hears, replica) {
+        // A client with very many watches restores them by several requests. Each replays the
+        // events of its own.
+        let mut restored = Watches::new();
+        for (mode, path) in persistent.clone().chain(recursive.clone()) {
+            restored.add_persistent(conn, mode, path);
+        }
+        if self.replay(conn, since, restored, replica) {
             return true;
         }
         for (mode, path) in persistent.chain(recursive) {
@@ -293,20 +374,6 @@ fn fired(conn: ConnId, kind: EventKind, path: &str, cursor: WatchCursor) -> Node
         conn,
         event,
         cursor,
-    }
-}
-
-/// Whether a persistent watch hears of a change.
-fn hears(path: &str, mode: WatchMode, change: &Change) -> bool {
-    match mode {
-        WatchMode::Persistent => change.path == path,
-        WatchMode::Recursive => {
-            change.kind != EventKind::NodeChildrenChanged
-                && change
-                    .path
-                    .strip_prefix(path)
-                    .is_some_and(|rest| rest.is_empty() || path == "/" || rest.starts_with('/'))
-        }
     }
 }
 

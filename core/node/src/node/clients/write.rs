@@ -216,6 +216,9 @@ impl Clients {
         if acl::expanded_bytes(request.acls(), client.ids.all()) > EXPANDED_ACL_BYTES {
             return Err(RefusalCause::AclTooLong.into());
         }
+        if replica.machine.cost_of_write(request.operations()) > replica.config.write_cost() {
+            return Err(RefusalCause::TooMuchWork.into());
+        }
         let number = client.numbered + 1;
         let beside = client.ids.encoded().len() + BESIDE_REQUEST;
         let command = request.encode((session, epoch, number), &client.ids, &mut self.room);
@@ -278,7 +281,12 @@ impl Clients {
             Ok(_) => None,
         };
         let reply = Reply { zxid, result };
-        match client.replies.take_write(number) {
+        // The reply must follow the entry's events, unless it is the connection's last.
+        let may_reply = closed || self.matching.is_none();
+        match may_reply
+            .then(|| client.replies.take_write(number))
+            .flatten()
+        {
             Some(tag) => replica.out.push(NodeOutput::Reply {
                 conn,
                 tag,

@@ -1,9 +1,9 @@
-//! Removes expired znodes: containers that lost their last child, and znodes whose time to live is over. The leader
-//! looks through all of them now and then, a slice at a time, and proposes to remove the expired ones.
+//! Removes expired znodes: containers that lost their last child, and znodes whose time to live is
+//! over. The leader looks through them a slice at a time, and proposes to remove the expired ones.
 
 use crate::base::id::Index;
 use crate::base::time::{Span, Time};
-use crate::config::Flaw;
+use crate::config::{Flaw, NodeConfig};
 use crate::node::replica::Replica;
 use crate::service::command::LogCommand;
 use crate::service::machine::{Cursor, Slice};
@@ -12,11 +12,16 @@ use crate::service::machine::{Cursor, Slice};
 const SLICE: usize = 1_000;
 /// The pause after a slice that led to no entry, and so has nothing else to wait for.
 const PAUSE: Span = Span::from_ms(10);
+/// The least time between two rounds for znodes with a time to live.
+const TTL_PAUSE: Span = Span::from_ms(500);
 
 /// How far the leader has looked, and when it goes on.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Cleaning {
+    /// The earliest time for the next slice.
     due: Time,
+    /// When a round is to include the containers again.
+    containers_due: Time,
     round: Option<Round>,
 }
 
@@ -24,6 +29,7 @@ pub(in crate::node) struct Cleaning {
 #[derive(Clone, Debug)]
 struct Round {
     from: Cursor,
+    has_containers: bool,
     /// The entry of the previous slice.
     proposed: Option<Index>,
     /// The round is outrun once `Tree::expirables_added` reaches this. Looking at two znodes allows
@@ -43,14 +49,23 @@ impl Round {
 }
 
 impl Cleaning {
-    pub(in crate::node) const fn new(due: Time) -> Self {
-        Self { due, round: None }
+    /// The first check of containers is at a multiple of its interval, or else members that keep
+    /// restarting would postpone it for good.
+    pub(in crate::node) fn new(now: Time, config: &NodeConfig) -> Self {
+        let interval = config.container_check.0.max(1);
+        Self {
+            due: now,
+            containers_due: now + Span(interval - now.0 % interval),
+            round: None,
+        }
     }
 
-    /// Forgets the round of an earlier term. The timer keeps running, or else frequent elections
-    /// would postpone the cleaning for good.
-    pub(in crate::node) fn restart(&mut self, replica: &Replica) {
-        *self = Self::new(self.due.min(replica.now + replica.config.container_check));
+    /// Forgets the entry of an earlier term. The timer and the round continue, or else frequent
+    /// elections would postpone the cleaning for good.
+    pub(in crate::node) fn restart(&mut self) {
+        if let Some(round) = &mut self.round {
+            round.proposed = None;
+        }
     }
 
     /// When the leader looks at the next slice. A leader that may not propose yet sets no timer: the event that allows
@@ -60,11 +75,17 @@ impl Cleaning {
         // ZooKeeper removes the expired znodes that a mirror has.
         let has_work = machine.tree().expirable_count() != 0 && !machine.is_mirror();
         let waits = |round: &Round| round.waits_for_entry(replica);
-        if replica.serves_as_leader() && has_work && !self.round.as_ref().is_some_and(waits) {
-            self.due.max(replica.now)
-        } else {
-            Time::NEVER
+        if !replica.serves_as_leader() || !has_work || self.round.as_ref().is_some_and(waits) {
+            return Time::NEVER;
         }
+        let mut due = self.due;
+        if self.round.is_none() {
+            let ttl_end = machine.first_ttl_end_ms().map_or(Time::NEVER, |ms| {
+                replica.now + Time(ms.saturating_mul(1_000)).since(date(replica))
+            });
+            due = due.max(ttl_end.min(self.containers_due));
+        }
+        due.max(replica.now)
     }
 
     /// Looks at the next slice if it is time, and at more for as long as clients are ahead.
@@ -78,18 +99,19 @@ impl Cleaning {
     }
 
     fn clean_slice(&mut self, replica: &mut Replica) {
-        // The leader's clock decides, because the log's timestamps may run ahead of it.
-        let mut now = replica.raft.date();
-        if replica.config.has(Flaw::EndsByAnotherClock) {
-            now += Span::from_ms(1_000);
-        }
+        let has_containers = match &self.round {
+            Some(round) => round.has_containers,
+            None => replica.now >= self.containers_due,
+        };
         let from = self.round.as_ref().map(|round| round.from.clone());
         let mut limits = (SLICE, replica.own_bytes());
         if replica.config.has(Flaw::CleanUpUnbounded) {
             limits.1 = usize::MAX;
         }
         let Slice { znodes, seen, next } =
-            replica.machine.expired_within(from, limits, now.as_ms());
+            replica
+                .machine
+                .expired_within(from, limits, date(replica).as_ms(), has_containers);
         let found = !znodes.is_empty();
         if found && !replica.propose(&LogCommand::Clean { znodes }) {
             // Skipping the slice would let a busy leader fall behind for good.
@@ -100,15 +122,28 @@ impl Cleaning {
         let outrun_at = self.round.as_ref().map_or(added, |round| round.outrun_at);
         self.round = next.map(|from| Round {
             from,
+            has_containers,
             proposed: found.then(|| replica.raft.last().index),
             outrun_at: outrun_at + seen.div_ceil(2),
         });
+        if has_containers && self.round.is_none() {
+            self.containers_due = replica.now + replica.config.container_check;
+        }
         self.due = match &self.round {
             _ if found && replica.config.has(Flaw::CleansOnce) => Time::NEVER,
-            None => replica.now + replica.config.container_check,
+            None => replica.now + TTL_PAUSE.min(replica.config.container_check),
             Some(round) if found || round.is_outrun(replica) => replica.now,
             Some(_) => replica.now + PAUSE,
         };
+    }
+}
+
+/// The leader's clock decides, because the log's timestamps may run ahead of it.
+fn date(replica: &Replica) -> Time {
+    if replica.config.has(Flaw::EndsByAnotherClock) {
+        replica.raft.date() + Span::from_ms(1_000)
+    } else {
+        replica.raft.date()
     }
 }
 
@@ -143,7 +178,9 @@ mod tests {
     fn elections_do_not_postpone_the_cleaning() {
         let mut alone = Alone::with(|config| config.container_check = Span::from_ms(3_000));
         let (conn, ..) = alone.open();
-        alone.ask(conn, write("create -t 500 /a")).unwrap();
+        for line in ["create -c /c", "create /c/1", "delete /c/1"] {
+            alone.ask(conn, write(line)).unwrap();
+        }
         for _ in 0..4 {
             alone.pass(1_000);
             alone.node_mut().begin_leadership();
@@ -155,13 +192,15 @@ mod tests {
     fn with_backlog() -> (Alone, ConnId) {
         let mut alone = Alone::with(|config| config.container_check = Span::from_ms(2_000));
         let (conn, ..) = alone.open();
-        alone.ask(conn, batch("a", 20 * SLICE)).unwrap();
-        alone.now = alone.node().cleaning.due;
+        for name in ["a", "z"] {
+            alone.ask(conn, batch(name, 10 * SLICE)).unwrap();
+        }
+        alone.now += Span::from_ms(101);
         (alone, conn)
     }
 
     fn batch(name: &str, znodes: usize) -> Request {
-        let creates = (0..znodes).map(|it| op(&format!("create -t 1 /{name}{it}")));
+        let creates = (0..znodes).map(|it| op(&format!("create -t 100 /{name}{it}")));
         Request::Multi(creates.collect())
     }
 
@@ -207,17 +246,17 @@ mod tests {
         assert!((4_000..5_100).contains(&alone.largest_entry()));
     }
 
-    /// Containers and znodes with a time to live are removed by the clock, and their removal fires watches.
     #[test]
-    fn a_leader_cleans_once_a_minute() {
+    fn a_ttl_znode_goes_within_a_second_and_a_container_within_a_minute() {
         let mut alone = Alone::new();
         let (conn, ..) = alone.open();
         for line in [
             "create -c /c",
             "create /c/1",
             "delete /c/1",
-            "create -t 30000 /t",
-            "create -t 90000 /u",
+            "create -t 2500 /t",
+            "create -t 90500 /u",
+            "create -t 2500 /renewed",
         ] {
             alone.ask(conn, write(line)).unwrap();
         }
@@ -225,23 +264,25 @@ mod tests {
             alone.ask(conn, read(ReadKind::Data, path, true)).unwrap();
         }
         let mut gone = Vec::new();
-        for second in 0..200 {
+        for second in 1..=100 {
             alone.pass(1_000);
-            alone.ask(conn, Request::Ping).unwrap();
-            gone.extend(alone.events().into_iter().map(|event| (second / 60, event)));
+            alone.ask(conn, write("set /renewed x")).unwrap();
+            gone.extend(
+                alone
+                    .events()
+                    .into_iter()
+                    .map(|event| format!("{second} s: {event}")),
+            );
         }
-        let gone: Vec<_> = gone
-            .iter()
-            .map(|(minute, event)| (*minute, &**event))
-            .collect();
         assert_eq!(
             gone,
             [
-                (0, "1 NodeDeleted /c"),
-                (0, "1 NodeDeleted /t"),
-                (1, "1 NodeDeleted /u")
+                "3 s: 1 NodeDeleted /t",
+                "59 s: 1 NodeDeleted /c",
+                "91 s: 1 NodeDeleted /u"
             ]
         );
-        assert_eq!(alone.node().view().machine().tree().expirable_count(), 0);
+        alone.pass(3_000);
+        assert_eq!(expirables(&alone), 0);
     }
 }

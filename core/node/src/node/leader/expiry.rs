@@ -16,7 +16,7 @@ use crate::service::command::LogCommand;
 pub(in crate::node) const LATE: Span = Span::from_ms(100);
 
 /// The most encoded bytes of one session in the command that lets it expire.
-const SESSION_BYTES: usize = 30;
+pub(super) const SESSION_BYTES: usize = 30;
 /// The ephemeral znodes after which one entry takes no further session. Each deletion is an event
 /// for every watcher, and an entry is applied in one piece.
 const EPHEMERALS: usize = 64;
@@ -121,6 +121,9 @@ pub(in crate::node) fn set_barred(outage: Outage, is_on: bool, replica: &mut Rep
     } else if replica.barred.take_if(|barred| *barred == outage).is_some() {
         for (session, _) in replica.machine.sessions() {
             replica.deadlines.touch(replica.now, session);
+            if replica.leads.is_some() {
+                replica.silences.touch(session);
+            }
         }
     }
 }

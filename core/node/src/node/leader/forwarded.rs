@@ -64,8 +64,13 @@ impl ForwardedStreams {
             let attachment = match replica.read_znode_write(&command) {
                 Some(write) => Some((write.session, write.epoch)),
                 None => match wire::decode_log_command(&command) {
-                    // Only the leader raises the level.
-                    Ok(LogCommand::RaiseLevel { .. }) | Err(_) => return,
+                    // Only the leader proposes these.
+                    Ok(
+                        LogCommand::RaiseLevel { .. }
+                        | LogCommand::MarkSilent { .. }
+                        | LogCommand::MarkHeard { .. },
+                    )
+                    | Err(_) => return,
                     Ok(command) => command
                         .write_id()
                         .map(|(session, epoch, _)| (session, epoch)),

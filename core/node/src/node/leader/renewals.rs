@@ -4,6 +4,7 @@
 use alloc::vec::Vec;
 
 use crate::base::id::{NodeId, SessionId};
+use crate::base::time::Time;
 use crate::node::replica::Replica;
 use crate::wire::message::PeerMessage;
 
@@ -16,9 +17,12 @@ struct Renewal {
     from: NodeId,
     number: u64,
     sessions: Vec<SessionId>,
-    /// A heartbeat round that began after the request arrived. Any later leader is elected after that, and gives each
-    /// session its full timeout.
+    /// A heartbeat round that began after the request arrived. Any later leader is elected after
+    /// that.
     round: u64,
+    /// Until when it waits for the removal of marks. On a slow disk, one marked session must not
+    /// hold up the leases of all others.
+    waits_until: Time,
 }
 
 impl Renewals {
@@ -44,6 +48,7 @@ impl Renewals {
             number,
             sessions,
             round: replica.raft.begin_round(replica.now),
+            waits_until: replica.now + replica.config.retry,
         });
     }
 
@@ -58,14 +63,20 @@ impl Renewals {
             return None;
         }
         let confirmed = replica.raft.confirmed_round();
-        let place = self.0.iter().position(|known| known.round <= confirmed)?;
-        let mut renewal = self.0.swap_remove(place);
+        let is_marked = |session: &SessionId| replica.silences.forbids_lease(*session);
+        let position = self.0.iter().position(|known| {
+            known.round <= confirmed
+                && (replica.now >= known.waits_until || !known.sessions.iter().any(is_marked))
+        })?;
+        let mut renewal = self.0.swap_remove(position);
         // A session loses its deadline as soon as its expiry is proposed.
         let is_ending = |session: &SessionId| {
             replica.deadlines.of(*session).is_none()
                 || replica.machine.sessions.is_revoked(*session)
         };
-        renewal.sessions.retain(is_ending);
+        renewal
+            .sessions
+            .retain(|session| is_ending(session) || is_marked(session));
         let answer = PeerMessage::Renewed {
             number: renewal.number,
             refused: renewal.sessions,

@@ -45,7 +45,9 @@ impl ReplyLimit {
                 encoded += self.encoded_bytes(response);
             }
             encoded += RESULT_BYTES;
-            if content > MULTI_READ_BYTES || self.is_exceeded_by(encoded) {
+            // Several results need three times their length until they are sent.
+            let copies = if reads.len() > 1 { 3 } else { 1 };
+            if content > MULTI_READ_BYTES || self.is_exceeded_by(copies * encoded) {
                 return Err(RefusalCause::ReplyTooLong.into());
             }
             results.push(result);
@@ -114,10 +116,10 @@ mod tests {
         for (share_mib, is_json, byte, most) in [
             (None, true, 1, 64),
             (Some(1_000), false, 1, 64),
-            (Some(16), false, 1, 23),
-            (Some(1), false, 1, 23),
-            (Some(16), true, 0xff, 17),
-            (Some(16), true, 1, 3),
+            (Some(16), false, 1, 7),
+            (Some(1), false, 1, 7),
+            (Some(16), true, 0xff, 5),
+            (Some(16), true, 1, 1),
         ] {
             let response = value(byte, MIB);
             let fits = |count| {

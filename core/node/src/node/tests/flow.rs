@@ -39,7 +39,7 @@ struct Trio {
     forwarded_bytes: usize,
     /// The bytes of the long messages for the far member.
     far_bytes: u64,
-    /// If set, snapshot parts queue on a link of 250 KB/s, which is busy until then.
+    /// If set, entries and snapshot parts for the far member queue on a link of 250 KB/s, which is busy until then.
     narrow_link: Option<Time>,
     /// The snapshots of which a first part was sent.
     snapshots_sent: Vec<LogId>,
@@ -185,10 +185,11 @@ impl Trio {
                 delay += message.encoded_bytes() / 10_000;
             }
             let mut arrives = self.now + Span::from_ms(delay);
-            if let (Some(busy), PeerMessage::Raft(RaftMessage::SnapshotPart { bytes, .. })) =
-                (&mut self.narrow_link, &message)
+            if let (Some(busy), PeerMessage::Raft(raft)) = (&mut self.narrow_link, &message)
+                && to == FAR
+                && crate::flow::is_bulk(&message)
             {
-                arrives = arrives.max(*busy) + Span(4 * bytes.len() as u64);
+                arrives = arrives.max(*busy) + Span(4 * raft.encoded_bytes());
                 *busy = arrives;
             }
             self.tell_at(to, arrives, NodeInput::Peer { from, message });
@@ -338,6 +339,25 @@ fn a_narrow_link_is_not_clogged_with_copies_of_snapshot_parts() {
     }
     assert!(!trio.snapshots_sent.is_empty());
     assert_eq!(trio.last(FAR), trio.last(LEADER));
+}
+
+#[test]
+fn a_narrow_link_carries_the_log_once() {
+    for (count, bytes) in [(500, 10_000), (10, 500_000)] {
+        let mut trio = Trio::new(|_| {});
+        trio.lose_far_member();
+        for _ in 0..count {
+            trio.set(bytes);
+            trio.pass(2);
+        }
+        (trio.delay_ms[FAR], trio.narrow_link) = (Some(1), Some(trio.now));
+        // The entries alone take 20 s.
+        for _ in 0..1_080 {
+            trio.now += Span::from_ms(19);
+            trio.pass(1);
+        }
+        assert_eq!(trio.last(FAR), trio.last(LEADER), "{bytes} bytes each");
+    }
 }
 
 #[test]

@@ -127,9 +127,12 @@ fn zookeepers_password_does_not_open_our_own_sessions() {
 
 #[test]
 fn a_new_session_avoids_an_imported_id() {
-    let next = imported().zxid().next().0;
-    let taken = [next, next + (1 << 58)].map(|id| (SessionId(id), TIMEOUT_MS));
-    let mut alone = found(data(false).with_sessions(taken.into()), Vec::new());
+    let with_sessions = |ids: [u64; 2]| {
+        let sessions = ids.map(|id| (SessionId(id), TIMEOUT_MS));
+        found(data(false).with_sessions(sessions.into()), Vec::new())
+    };
+    let next = with_sessions([2, 3]).zxid().next().0;
+    let mut alone = with_sessions([next, next + (1 << 58)]);
     let (conn, own, _) = alone.open();
     assert_eq!(own.0, next + (2 << 58));
     alone.ask(conn, write("create -e /own")).unwrap();

@@ -4,6 +4,7 @@
 mod attaching;
 mod expiry;
 mod held_outputs;
+mod marks;
 mod outages;
 mod renewals;
 mod reports;

@@ -34,6 +34,8 @@ pub(in crate::raft) struct Progress {
     /// The next entry to send; above `matched`.
     pub(in crate::raft) next: Index,
     pub(in crate::raft) stream: Stream,
+    /// The entry before the unanswered probe, and its last one, if it is too long to send again.
+    pub(in crate::raft) long_probe: Option<(Index, Index)>,
     /// The highest commit index that the peer was sent and could act on.
     pub(in crate::raft) sent_commit: Index,
     /// The first and the last entry that clients of the peer wait for, of those that it was not told as committed.
@@ -133,6 +135,7 @@ impl Progress {
             matched: Index(0),
             next,
             stream: Stream::Probe { sent: None },
+            long_probe: None,
             sent_commit: Index(0),
             awaited: (Index(0), Index(0)),
             sent_at: now,
@@ -284,8 +287,15 @@ impl Progress {
                 self.next = matched.next();
             }
             Stream::Probe { .. } | Stream::Snapshot { .. } => {
+                let mut window = Window::default();
                 self.next = matched.next();
-                self.stream = Stream::Replicate(Window::default());
+                // The answer to a repeat can come while the long probe is still being synced.
+                if let Some((_, last)) = self.long_probe.take().filter(|(prev, _)| *prev == matched)
+                {
+                    window.sent(last, 0, now);
+                    self.next = last.next();
+                }
+                self.stream = Stream::Replicate(window);
                 return true;
             }
         }
@@ -306,7 +316,7 @@ impl Progress {
     pub(in crate::raft) fn probe_behind(&mut self, last_match: Index) {
         self.next = self.matched.max(last_match).next();
         self.sent_commit = self.sent_commit.min(self.matched);
-        self.stream = Stream::Probe { sent: None };
+        (self.stream, self.long_probe) = (Stream::Probe { sent: None }, None);
         self.sync_time.interrupt();
     }
 
@@ -314,6 +324,7 @@ impl Progress {
     /// the peer answers a heartbeat. True if this ends a stream of appends.
     pub(in crate::raft) fn probe_again(&mut self) -> bool {
         self.sync_time.interrupt();
+        self.long_probe = None;
         let streams = matches!(self.stream, Stream::Replicate(_));
         if let Stream::Replicate(_) = self.stream {
             self.next = self.matched.next();

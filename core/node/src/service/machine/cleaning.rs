@@ -5,9 +5,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Machine;
-use crate::base::id::SessionId;
 use crate::base::map::Key;
 use crate::service::command::ExpiredZnode;
+use crate::service::tree::record::CONTAINER;
 use crate::service::tree::{Lifetime, Owned, Znode};
 
 /// The most encoded bytes of an [`ExpiredZnode`] beside its path.
@@ -16,8 +16,17 @@ const BESIDE_PATH: usize = 24;
 /// The position of a walk over containers and znodes with a time to live.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cursor {
-    owner: SessionId,
+    number: u64,
     path: String,
+}
+
+impl Cursor {
+    fn key(&self) -> Key<'_> {
+        Key {
+            first: self.number,
+            rest: self.path.as_bytes(),
+        }
+    }
 }
 
 /// What one step of such a walk has found.
@@ -40,8 +49,14 @@ impl Machine {
         many: usize,
         now_ms: u64,
     ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
-        let slice = self.expired_within(from, (many, usize::MAX), now_ms);
+        let slice = self.expired_within(from, (many, usize::MAX), now_ms, true);
         (slice.znodes, slice.next)
+    }
+
+    /// The first millisecond in which a znode's time to live is over.
+    pub(crate) fn first_ttl_end_ms(&self) -> Option<u64> {
+        let first = self.tree.expirables(Key::least(0)).next()?.number();
+        (first < CONTAINER).then_some(first)
     }
 
     /// As `expired_znodes`, but stops before the expired znodes need more than `limit_bytes` in a command. The first one
@@ -51,12 +66,23 @@ impl Machine {
         from: Option<Cursor>,
         (many, limit_bytes): (usize, usize),
         now_ms: u64,
+        with_containers: bool,
     ) -> Slice {
-        let key = from.as_ref().map_or(Key::least(0), |cursor| Key {
-            first: cursor.owner.0,
-            rest: cursor.path.as_bytes(),
-        });
-        let mut expirables = self.tree.expirables(key).peekable();
+        let start = || from.as_ref().map_or(Key::least(0), Cursor::key);
+        let overdue = self
+            .tree
+            .expirables(start())
+            .take_while(|owned| owned.number() <= now_ms);
+        let first_container = if start().first < CONTAINER {
+            Key::least(CONTAINER)
+        } else {
+            start()
+        };
+        let containers = self
+            .tree
+            .expirables(first_container)
+            .take_while(|_| with_containers);
+        let mut expirables = overdue.chain(containers).peekable();
         let (mut found, mut bytes, mut seen) = (Vec::new(), 0, 0);
         for _ in 0..many {
             let cost = |path: &str| path.len() + BESIDE_PATH;
@@ -72,7 +98,7 @@ impl Machine {
             }
         }
         let next = expirables.next().map(|owned| Cursor {
-            owner: owned.owner(),
+            number: owned.number(),
             path: owned.path().into(),
         });
         Slice {

@@ -1,15 +1,28 @@
-//! Estimates how long a command takes to apply.
+//! Estimates the work of commands and requests. One unit takes about as long as changing a znode.
+// See docs/design-rules.md#cost.
+
+use alloc::collections::BTreeSet;
+use alloc::string::String;
+
+use bytes::Bytes;
 
 use super::Machine;
 use super::transaction::MAX_REMOVED;
 use crate::base::id::SessionId;
-use crate::request::Op;
+use crate::request::{NodeRequest, Op, Query, Read, ReadKind, Request, Response, Subject};
+use crate::service::acl::{self, ENTRIES_PER_COST};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::service::path;
 use crate::service::znode_write::ZnodeOp;
 
 /// Hashing this many bytes counts as much as changing a znode.
 const BYTES_PER_COST: u64 = 16 << 10;
+/// A path is copied, checked, compared and hashed several times.
+const PATH_BYTES_PER_COST: usize = 256;
+/// Reads that cost this much beside their replies are left to another thread.
+const COSTLY: u64 = 32;
+/// So is a multi-read with this many parts.
+const MANY_READS: usize = 2_000;
 /// The parents of at most this many znodes are looked up, to estimate those of a whole command.
 const SAMPLE: usize = 1_000;
 /// A command with fewer znodes cannot stall a member, even if their parents are large.
@@ -25,11 +38,145 @@ impl Machine {
     pub(crate) fn cost_of_ops(&self, ops: &[ZnodeOp<'_>]) -> u64 {
         let touched = self.with_parents(ops.len(), ops.iter().filter_map(ZnodeOp::child));
         touched.max(1) * self.cost_per_znode()
+            + ops.iter().map(ZnodeOp::acl_entries).sum::<usize>() as u64 / 2
     }
 
     /// With quotas, each change also searches its ancestors for one, and updates the usage.
     pub(crate) const fn cost_per_znode(&self) -> u64 {
-        if self.tree.has_quotas() { 4 } else { 1 }
+        if self.tree.has_quotas() {
+            4 + self.tree.extremes.quota_depth as u64 / 2
+        } else {
+            1
+        }
+    }
+
+    /// The work that a client's write asks for. The data that it replaces or deletes does not
+    /// count, because refusing that would keep a tree from shrinking.
+    pub(crate) fn cost_of_write(&self, ops: &[Op]) -> u64 {
+        let cost = |op| cost_of_path(Op::path(op)) + self.cost_of_removal(op);
+        let znodes: u64 = ops.iter().map(cost).sum();
+        znodes * self.cost_per_znode()
+            + ops.iter().map(cost_of_named_acl).sum::<u64>()
+            + self.cost_of_acls(ops.iter().map(Op::path))
+    }
+
+    /// The work of taking a request, and of finding what it reads. Replies and restored watches
+    /// are counted when they are made.
+    pub(crate) fn cost_of_request(&self, request: &NodeRequest) -> u64 {
+        let request = match request {
+            NodeRequest::Standard(request) | NodeRequest::Resume { request, .. } => request,
+            NodeRequest::Read(queries) => {
+                let cost = |query: &Query| self.cost_of_read(&query.unfiltered());
+                return queries
+                    .parts()
+                    .iter()
+                    .take(MANY_READS)
+                    .map(cost)
+                    .sum::<u64>()
+                    + queries.parts().len() as u64 / 4;
+            }
+        };
+        let of_op = |op: &Op| {
+            cost_of_path(op.path()) + op.data_len() as u64 / BYTES_PER_COST + cost_of_named_acl(op)
+        };
+        match request {
+            Request::Write(op) => of_op(op),
+            Request::Multi(ops) => 1 + ops.iter().map(of_op).sum::<u64>(),
+            Request::Once(once) => once.change.ops().iter().map(of_op).sum::<u64>().max(1),
+            Request::Read(read) | Request::Latest(read) => self.cost_of_read(read),
+            Request::MultiRead(reads) if reads.len() >= MANY_READS => reads.len() as u64 / 4,
+            Request::MultiRead(reads) => {
+                1 + reads
+                    .iter()
+                    .map(|read| self.cost_of_read(read))
+                    .sum::<u64>()
+            }
+            Request::List(list) => cost_of_path(&list.path) + self.cost_of_acl(&list.path),
+            Request::Explain(Subject::Znode(path)) => {
+                4 * cost_of_path(path) + self.tree.long_acl_entries() / ENTRIES_PER_COST
+            }
+            Request::AddWatch { path, .. }
+            | Request::CheckWatches { path, .. }
+            | Request::RemoveWatches { path, .. }
+            | Request::Sync { path } => cost_of_path(path),
+            // The connection's identities are copied and encoded again.
+            Request::Auth { proof, .. } => COSTLY + (proof.len() / PATH_BYTES_PER_COST) as u64,
+            Request::WhoAmI => COSTLY,
+            _ => 1,
+        }
+    }
+
+    /// Whether reads take long for another reason than the size of their replies.
+    pub(crate) fn are_costly(&self, reads: &[Read]) -> bool {
+        let beside_path = |read: &Read| self.cost_of_read(read) - cost_of_path(&read.path);
+        reads.len() >= MANY_READS || reads.iter().map(beside_path).sum::<u64>() >= COSTLY
+    }
+
+    pub(crate) const fn has_long_acls(&self) -> bool {
+        self.tree.long_acl_entries() > 0
+    }
+
+    pub(crate) fn has_costly_acl(&self, path: &str) -> bool {
+        self.cost_of_acl(path) >= COSTLY
+    }
+
+    fn cost_of_read(&self, read: &Read) -> u64 {
+        // Descendants are counted level by level.
+        let levels = match read.kind {
+            ReadKind::Descendants => self
+                .tree
+                .extremes
+                .depth
+                .saturating_sub(path::depth(&read.path)),
+            _ => 0,
+        };
+        cost_of_path(&read.path) * (1 + levels as u64) + self.cost_of_acl(&read.path)
+    }
+
+    fn cost_of_acl(&self, path: &str) -> u64 {
+        self.long_acl(path).map_or(0, |(_, cost)| cost)
+    }
+
+    /// A transaction checks each long list once, of its znodes and of their parents.
+    fn cost_of_acls<'a>(&self, paths: impl Iterator<Item = &'a str>) -> u64 {
+        if !self.has_long_acls() {
+            return 0;
+        }
+        let (mut seen, mut sum) = (BTreeSet::new(), 0);
+        for path in paths {
+            for path in [path, path::parent(path)] {
+                if let Some((number, cost)) = self.long_acl(path)
+                    && seen.insert(u64::from(number))
+                {
+                    sum += cost;
+                }
+            }
+        }
+        sum
+    }
+
+    /// The number of a znode's list and the cost of checking it, if the list is long.
+    fn long_acl(&self, path: &str) -> Option<(u32, u64)> {
+        if !self.has_long_acls() {
+            return None;
+        }
+        let number = self.tree.get(path)?.open().0.acl;
+        let entries = self.tree.acl(number)?.len();
+        acl::is_long(entries).then_some((number, entries as u64 / ENTRIES_PER_COST))
+    }
+
+    /// The znodes of a recursive removal count twice, because each is also checked and can be
+    /// undone. Beyond its limit, it fails at once.
+    fn cost_of_removal(&self, op: &Op) -> u64 {
+        let Op::RemoveRecursive { path, limit } = op else {
+            return 0;
+        };
+        let below = self.tree.count_below(path);
+        if below < MAX_REMOVED.min(*limit).into() {
+            2 * below * cost_of_path(path)
+        } else {
+            0
+        }
     }
 
     /// The work of all hashing so far. A change hashes the whole record, so a child costs as much
@@ -58,20 +205,13 @@ impl Machine {
         count as u64 + bytes / BYTES_PER_COST
     }
 
-    /// At most how many znodes a command touches. Those of a recursive removal count three times,
-    /// because each is also checked and can be undone.
+    /// At most how many znodes a command touches.
     fn touched_znodes(&self, command: &LogCommand) -> u64 {
         let owned = |session: SessionId| {
             self.with_parents(
                 self.tree.ephemeral_count_of(session),
                 self.tree.ephemerals(session),
             )
-        };
-        let below = |op: &Op| match op {
-            Op::RemoveRecursive { path, limit } => {
-                3 * self.tree.count_below(path).min((*limit).into())
-            }
-            _ => 0,
         };
         match command {
             LogCommand::Write {
@@ -92,15 +232,53 @@ impl Machine {
                 sessions.iter().map(|it| owned(it.session)).sum()
             }
             LogCommand::Clean { znodes } => znodes.len() as u64,
+            LogCommand::MarkSilent { sessions, .. } => sessions.len() as u64,
+            LogCommand::MarkHeard { sessions } => sessions.len() as u64,
             LogCommand::Write { request, .. } => {
                 let ops = request.operations();
-                let removed: u64 = ops.iter().map(below).sum();
+                let removed: u64 = ops.iter().map(|op| self.cost_of_removal(op)).sum();
                 self.with_parents(ops.len(), ops.iter().filter_map(child))
-                    + removed.min(3 * u64::from(MAX_REMOVED))
+                    + removed.min(2 * u64::from(MAX_REMOVED))
             }
             _ => 0,
         }
     }
+}
+
+/// The work of having built a reply, and of encoding it.
+pub(crate) fn cost_of_reply(response: &Response) -> u64 {
+    let of_data = |data: &Option<Bytes>| data.as_ref().map_or(0, Bytes::len);
+    let (items, bytes) = match response {
+        Response::Data { data, .. } => (0, of_data(data)),
+        Response::Children { names, .. } | Response::Paths(names) => {
+            (names.len(), names.iter().map(String::len).sum())
+        }
+        Response::Page { znodes, .. } => (
+            2 * znodes.len(),
+            znodes
+                .iter()
+                .map(|znode| znode.name.len() + of_data(&znode.data))
+                .sum(),
+        ),
+        Response::Acl { acl, .. } => (2 * acl.len(), 0),
+        Response::Multi(results) => return results.iter().flatten().map(cost_of_reply).sum(),
+        _ => (0, 0),
+    };
+    (items / 4 + bytes / 4_096) as u64
+}
+
+/// The work of checking, ordering and storing the ACL that an operation names.
+fn cost_of_named_acl(op: &Op) -> u64 {
+    match op {
+        Op::Create { acl, .. } | Op::CreateIfNotExists { acl, .. } | Op::SetAcl { acl, .. } => {
+            acl.len() as u64 / 2
+        }
+        _ => 0,
+    }
+}
+
+pub(crate) const fn cost_of_path(path: &str) -> u64 {
+    1 + (path.len() / PATH_BYTES_PER_COST) as u64
 }
 
 /// The path of an operation that changes its parent too.

@@ -4,7 +4,7 @@ use core::slice;
 
 use super::Machine;
 use crate::request::{Acl, Error, Identity, Query, Response};
-use crate::service::acl;
+use crate::service::acl::Verdicts;
 use crate::service::tree::Lifetime;
 
 impl Machine {
@@ -16,7 +16,7 @@ impl Machine {
         ids: &[Identity],
         response: Response,
     ) -> Result<Response, Error> {
-        let mut filtered = Ok(response);
+        let (mut filtered, mut verdicts) = (Ok(response), Verdicts::default());
         let results = match &mut filtered {
             Ok(Response::Multi(results)) => results,
             only => slice::from_mut(only),
@@ -39,7 +39,7 @@ impl Machine {
                     // The kind of a znode is part of its Stat, so the client must be allowed to
                     // read it.
                     let list = child.and_then(|child| self.tree.acl(child.acl));
-                    is_readable &= list.is_none_or(|list| acl::permits(list, ids, Acl::READ));
+                    is_readable &= list.is_none_or(|list| verdicts.permits(list, ids, Acl::READ));
                     child.is_some()
                 });
                 if !is_readable {

@@ -12,7 +12,7 @@ use crate::request::Password;
 use crate::service::command::{MirroredChange, MirroredZnode, Origin};
 use crate::service::session::Session;
 use crate::service::stored::StoredStat;
-use crate::service::tree::record::{Record, is_ttl_like};
+use crate::service::tree::record::{FIRST_TTL_LIKE, Record, is_ttl_like};
 
 /// The name of the change that carries a mirror's sessions. No znode has it, because it is not a path.
 const SESSIONS: &str = "sessions";
@@ -49,7 +49,16 @@ impl Machine {
         IMPORTED_SESSIONS_LEVEL <= self.features()
     }
 
-    /// Adds a session that no connection has attached yet.
+    /// Adds sessions that no connection has attached yet.
+    pub(crate) fn import_sessions(&mut self, sessions: impl IntoIterator<Item = ImportedSession>) {
+        for session in sessions {
+            self.import_session(session);
+        }
+        if self.sessions.from(FIRST_TTL_LIKE).next().is_some() {
+            self.claim_znodes();
+        }
+    }
+
     pub(crate) fn import_session(&mut self, (id, timeout_ms): ImportedSession) {
         let session = Session {
             timeout_ms,
@@ -63,18 +72,21 @@ impl Machine {
         };
         if id != SessionId(0) && self.sessions.insert(id, session, None) {
             self.sessions.set_imported(id, true);
-            if is_ttl_like(id) {
-                self.claim_znodes(id);
-            }
         }
     }
 
-    /// Makes the znodes of this session ephemeral, which were taken for TTL znodes. None of them can be a real one:
+    /// Makes the znodes of sessions ephemeral, which were taken for TTL znodes. None of them can be a real one:
     /// ZooKeeper allows TTLs only with server ids below 255, and only higher ones give such session ids.
-    fn claim_znodes(&mut self, id: SessionId) {
-        let all = self.tree.expirables(Key::least(id.0));
-        let own = all.take_while(|owned| owned.owner() == id);
-        let paths: Vec<String> = own.map(|owned| owned.path().into()).collect();
+    fn claim_znodes(&mut self) {
+        let is_owned = |path: &&str| {
+            let owner = self.tree.get(path).map(|znode| znode.open().0.owner);
+            owner.is_some_and(|owner| is_ttl_like(owner) && self.sessions.is_imported(owner))
+        };
+        let all = self
+            .tree
+            .expirables(Key::least(0))
+            .map(|owned| owned.path());
+        let paths = Vec::from_iter(all.filter(is_owned).map(String::from));
         for path in paths {
             if let Some(mut old) = self.tree.take(&path) {
                 old.facts.has_ttl_like_session = true;
@@ -90,14 +102,15 @@ impl Machine {
             return false;
         }
         let data = change.znode.as_ref().and_then(|it| it.data.as_deref());
-        let mut rest = data.unwrap_or_default();
+        let (mut rest, mut sessions) = (data.unwrap_or_default(), Vec::new());
         while let Some((id, after)) = rest.split_first_chunk()
             && let Some((timeout_ms, after)) = after.split_first_chunk()
         {
             let id = SessionId(u64::from_be_bytes(*id));
-            self.import_session((id, u32::from_be_bytes(*timeout_ms)));
+            sessions.push((id, u32::from_be_bytes(*timeout_ms)));
             rest = after;
         }
+        self.import_sessions(sessions);
         true
     }
 

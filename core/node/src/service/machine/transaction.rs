@@ -9,6 +9,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cell::RefCell;
 use core::mem;
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use crate::base::id::{Index, SessionId};
 
 use crate::config::Flaw;
 use crate::request::{Acl, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat};
-use crate::service::acl;
+use crate::service::acl::{self, Verdicts};
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
 use crate::service::quota::{self, Limits, Usage};
@@ -35,6 +36,7 @@ pub(super) struct Transaction<'a> {
     pub(super) session: SessionId,
     /// The identities of the client.
     ids: &'a [Identity],
+    verdicts: RefCell<Verdicts>,
     /// The greatest number of elements in a path.
     pub(super) max_depth: u32,
     /// The steps that undo a multi. A single operation needs none: it changes nothing before it is sure to
@@ -58,7 +60,7 @@ enum Undo {
 }
 
 impl<'a> Transaction<'a> {
-    pub(super) const fn new(
+    pub(super) fn new(
         tree: &'a mut Tree,
         changes: &'a mut Vec<Change>,
         (zxid, now_ms): (Index, u64),
@@ -72,6 +74,7 @@ impl<'a> Transaction<'a> {
             now_ms,
             session,
             ids,
+            verdicts: RefCell::default(),
             max_depth,
             journal: None,
             deferred: None,
@@ -422,7 +425,9 @@ impl<'a> Transaction<'a> {
     /// Checks that the client has any of these permissions.
     fn permit(&self, facts: &Facts, wanted: u32) -> Result<(), Error> {
         match self.tree.acl(facts.acl) {
-            Some(list) if !acl::permits(list, self.ids, wanted) => Err(Error::NoAuth),
+            Some(list) if !self.verdicts.borrow_mut().permits(list, self.ids, wanted) => {
+                Err(Error::NoAuth)
+            }
             _ => Ok(()),
         }
     }
@@ -465,7 +470,9 @@ impl<'a> Transaction<'a> {
         if !self.tree.has_quotas() {
             return None;
         }
-        let mut subtree = path;
+        // Each lookup copies the path, so deeper ancestors would take quadratic time.
+        let end = path.match_indices('/').nth(self.tree.extremes.quota_depth);
+        let mut subtree = end.map_or(path, |(end, _)| &path[..end.max(1)]);
         loop {
             if let Some(limits) = self.tree.get(&quota::limits_path(subtree)) {
                 let limits = Limits::parse(limits.data().unwrap_or_default());

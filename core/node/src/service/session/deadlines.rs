@@ -1,5 +1,5 @@
 //! The leader's own deadlines of sessions. Deadlines are not replicated: a new leader gives every session its
-//! full timeout.
+//! full timeout, less the silence that the log proves.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -80,6 +80,19 @@ impl Deadlines {
         }
     }
 
+    /// Moves a session's deadline forward to `at`, unless it is earlier already.
+    pub(crate) fn shorten(&mut self, session: SessionId, at: Time) {
+        if let Some(deadline) = self.sessions.get_mut(&session)
+            && at < deadline.at
+        {
+            if let Some(queued) = deadline.queued.replace(at) {
+                self.queue.remove(&(queued, session));
+            }
+            deadline.at = at;
+            self.queue.insert((at, session));
+        }
+    }
+
     /// Forgets a session that has ended.
     pub fn remove(&mut self, session: SessionId) {
         let Some(deadline) = self.sessions.remove(&session) else {
@@ -151,7 +164,7 @@ impl Deadlines {
 
 /// A session lives a third longer than its timeout.
 // See docs/design-rules.md#session-leases.
-const fn with_grace(timeout: Span) -> Span {
+pub(crate) const fn with_grace(timeout: Span) -> Span {
     Span(timeout.0 + timeout.0 / 3)
 }
 

@@ -55,7 +55,7 @@ fn a_session_that_is_damaged_in_memory_is_noticed() {
 fn a_session_stays_revoked_until_it_ends_or_all_marks_are_cleared() {
     for end in [
         |sessions: &mut Sessions| sessions.close(ID),
-        Sessions::clear_revoked,
+        Sessions::clear_marks,
     ] {
         let mut sessions = one_session();
         for _ in 0..2 {

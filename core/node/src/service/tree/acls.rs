@@ -26,6 +26,8 @@ pub(crate) struct Acls {
     digest: u64,
     /// About how much memory the lists need.
     pub(super) bytes: u64,
+    /// The entries of all lists that are [long](acl::is_long).
+    pub(super) long_entries: u64,
 }
 
 #[derive(Clone)]
@@ -50,6 +52,7 @@ impl Acls {
             idle: Vec::new(),
             digest: 0,
             bytes: 0,
+            long_entries: 0,
         }
     }
 
@@ -119,6 +122,7 @@ impl Acls {
             {
                 let packed = pack(&kept.list);
                 self.bytes -= memory(&kept.list, &packed);
+                self.long_entries -= long_entries(&kept.list);
                 self.by_list.remove(by_list(&packed));
                 self.digest = self.digest.wrapping_sub(digest(number, &packed));
             }
@@ -149,6 +153,7 @@ impl Acls {
     fn keep(&mut self, number: u32, list: &[Acl], packed: Vec<u8>) {
         self.digest = self.digest.wrapping_add(digest(number, &packed));
         self.bytes += memory(list, &packed);
+        self.long_entries += long_entries(list);
         self.by_number.insert(Kept {
             number,
             list: list.into(),
@@ -222,6 +227,14 @@ const fn by_list(packed: &[u8]) -> Key<'_> {
     Key {
         first: 0,
         rest: packed,
+    }
+}
+
+const fn long_entries(list: &[Acl]) -> u64 {
+    if acl::is_long(list.len()) {
+        list.len() as u64
+    } else {
+        0
     }
 }
 

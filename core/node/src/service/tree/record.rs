@@ -65,7 +65,7 @@ pub(crate) enum Lifetime {
     Ttl(u64),
 }
 
-const CONTAINER: u64 = 1 << 63;
+pub(crate) const CONTAINER: u64 = 1 << 63;
 const TTL: u64 = 0xFF << 56;
 const TTL_LIKE_SESSION: u64 = 1 << 32;
 /// The lowest id that has the form of a time to live.
@@ -106,6 +106,15 @@ impl Facts {
         match self.has_ttl_like_session {
             true => Lifetime::Ephemeral(self.owner),
             false => Lifetime::of(self.owner),
+        }
+    }
+
+    /// What the tree's indexes order a znode by: the millisecond in which its time to live is
+    /// over, or else its owner.
+    pub(crate) fn index_key(&self) -> u64 {
+        match self.lifetime() {
+            Lifetime::Ttl(ms) => self.mtime_ms.saturating_add(ms + 1).min(CONTAINER - 1),
+            _ => self.owner.0,
         }
     }
 
@@ -254,20 +263,21 @@ pub(crate) fn key(path: &str) -> Key<'_> {
 /// A znode in the list of znodes with one owner: a session, the mark of containers, or a time to live.
 #[derive(Clone, Debug)]
 pub(crate) struct Owned {
-    owner: SessionId,
+    /// See [`Facts::index_key`].
+    number: u64,
     path: Arc<str>,
 }
 
 impl Owned {
-    pub(crate) fn new(owner: SessionId, path: &str) -> Self {
+    pub(crate) fn new(number: u64, path: &str) -> Self {
         Self {
-            owner,
+            number,
             path: path.into(),
         }
     }
 
-    pub(crate) const fn owner(&self) -> SessionId {
-        self.owner
+    pub(crate) const fn number(&self) -> u64 {
+        self.number
     }
 
     pub(crate) fn path(&self) -> &str {
@@ -278,7 +288,7 @@ impl Owned {
 impl Item for Owned {
     fn key(&self) -> Key<'_> {
         Key {
-            first: self.owner.0,
+            first: self.number,
             rest: self.path.as_bytes(),
         }
     }

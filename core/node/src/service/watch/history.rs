@@ -99,15 +99,33 @@ impl History {
         spare
     }
 
-    /// Shows all changes after `zxid` with their zxids. Returns `false` if the history begins later.
-    pub(crate) fn since(&self, zxid: Index, mut show: impl FnMut(Index, &Change)) -> bool {
+    /// The changes after `zxid`; `None` if the history begins later.
+    pub(crate) fn since(&self, zxid: Index) -> Option<Past> {
         let from = self.pieces.partition_point(|piece| piece.last <= zxid);
-        for piece in self.pieces.range(from..) {
-            if self.start <= zxid {
-                piece.since(zxid, &mut show);
-            }
+        (self.start <= zxid).then(|| Past {
+            after: zxid,
+            pieces: self.pieces.range(from..).cloned().collect(),
+        })
+    }
+}
+
+/// A stretch of the history, which later changes do not affect.
+#[derive(Clone)]
+pub(crate) struct Past {
+    after: Index,
+    pieces: VecDeque<Arc<Piece>>,
+}
+
+impl Past {
+    /// Shows the next few changes with their zxids.
+    pub(crate) fn show_next(&mut self, mut show: impl FnMut(Index, &Change)) {
+        if let Some(piece) = self.pieces.pop_front() {
+            piece.since(self.after, &mut show);
         }
-        self.start <= zxid
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.pieces.is_empty()
     }
 }
 
@@ -135,6 +153,11 @@ impl Piece {
 
     /// The number of a list in the piece. Neighbouring znodes often share a list.
     fn number(&mut self, list: &Arc<[Acl]>) -> u64 {
+        // The lists of a child and of its parent alternate.
+        let mut recent = (0..self.lists.len()).rev().take(2);
+        if let Some(known) = recent.find(|at| Arc::ptr_eq(&self.lists[*at], list)) {
+            return known as u64 + 1;
+        }
         if self.lists.last() != Some(list) {
             let text = |acl: &Acl| OVERHEAD + (acl.scheme.len() + acl.id.len()) as u64;
             self.list_bytes += OVERHEAD + list.iter().map(text).sum::<u64>();
@@ -183,8 +206,11 @@ mod tests {
 
     fn zxids(history: &History, since: u64) -> Option<Vec<u64>> {
         let mut zxids = Vec::new();
-        let known = history.since(Index(since), |zxid, _| zxids.push(zxid.0));
-        known.then_some(zxids)
+        let mut past = history.since(Index(since))?;
+        while !past.is_empty() {
+            past.show_next(|zxid, _| zxids.push(zxid.0));
+        }
+        Some(zxids)
     }
 
     fn change(kind: EventKind, path: &str) -> Change {
@@ -292,7 +318,10 @@ mod tests {
             expected.push((zxid, change));
         }
         let mut shown = Vec::new();
-        assert!(history.since(Index(7), |zxid, change| shown.push((zxid, change.clone()))));
+        let mut past = history.since(Index(7)).unwrap();
+        while !past.is_empty() {
+            past.show_next(|zxid, change| shown.push((zxid, change.clone())));
+        }
         assert!(shown == expected);
     }
 

@@ -5,6 +5,7 @@
 //! showed then. They compare times of one clock only, so they need no allowance for drift.
 // See docs/design-rules.md#session-leases.
 
+mod marks;
 mod reign;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
+use self::marks::Marks;
 use self::reign::Reign;
 use crate::base::id::{ConnId, NodeId, SessionId};
 use crate::base::time::{Span, Time};
@@ -36,6 +38,7 @@ pub(crate) struct Leases {
     report: Option<Report>,
     /// The sessions of that report which a leader has confirmed in this step.
     confirmed: Vec<SessionId>,
+    marks: Marks,
     reign: Option<Reign>,
 }
 
@@ -95,10 +98,12 @@ impl Leases {
         }
         let leads = view.role() == Role::Leader;
         self.reign.take_if(|it| !leads || it.term != view.term());
+        self.marks.add(now, view);
         if leads {
             let reign = self.reign.get_or_insert_with(|| Reign::new(now, view));
-            reign.check_step(now, view, out)?;
+            reign.check_step(now, view, &self.marks, out)?;
         }
+        self.marks.prune(view);
         let confirmed = mem::take(&mut self.confirmed);
         self.check_grants(view, &confirmed)?;
         for (position, output) in out.iter().enumerate() {

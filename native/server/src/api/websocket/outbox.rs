@@ -250,6 +250,10 @@ impl ClientSink for Sink {
         out.wake();
     }
 
+    fn is_congested(&self) -> bool {
+        !self.out.borrow().buffer.unsent().is_empty()
+    }
+
     fn take_waker(&mut self) -> Option<Waker> {
         self.out.borrow_mut().asleep.take()
     }

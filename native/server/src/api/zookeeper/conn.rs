@@ -54,6 +54,8 @@ use crate::telemetry::zookeeper_metrics::{BYTES_RECEIVED, DROPPED, RESUMED};
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
 /// Bytes that one read can bring. One buffer of this size serves all connections.
 const READ_BYTES: usize = 64 << 10;
+/// Bytes that a connection may read without taking a turn.
+const FREE_BYTES: usize = 16 << 10;
 
 /// The buffer that a server's connections read into, one at a time.
 pub(super) type Scratch = RefCell<BytesMut>;
@@ -276,7 +278,7 @@ impl Connection {
                 break;
             }
             // A client that keeps the socket full must let the others in.
-            let is_bulk = READ_BYTES / 4 <= self.last_read;
+            let is_bulk = self.last_read >= FREE_BYTES;
             if is_bulk && !self.server.node.turns().take(self.last_read, cx.waker()) {
                 break;
             }
@@ -329,6 +331,8 @@ impl Connection {
     fn read_size(&self, usual: usize, missing: usize) -> usize {
         if self.stage == Stage::Fresh {
             BEFORE_SESSION_BYTES
+        } else if self.last_read < FREE_BYTES {
+            self.account.read_size(FREE_BYTES, missing)
         } else {
             self.account.read_size(usual, missing)
         }
@@ -567,6 +571,7 @@ impl Connection {
     fn has_turn(&self, reply_bytes: usize) -> bool {
         let out = self.out.borrow();
         let unsent = out.buffer.unsent().len();
+        self.account.set_timeout(out.session.1);
         self.account.may_read(&out.window, unsent, reply_bytes)
     }
 

@@ -151,8 +151,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "container-check-ms",
         placeholder: "MS",
         default: Preset::Is("60000"),
-        purpose: "Interval between the leader's checks for empty containers and expired TTL \
-                  znodes, in milliseconds.",
+        purpose: "Interval between the leader's checks for empty containers, in milliseconds.",
         caution: "A longer interval delays their deletion.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.container_check = Span::from_ms(ms);

@@ -176,3 +176,29 @@ fn a_download_counts_and_may_pause_for_a_minute() {
     let stalled = Vec::from([(1, Action::Evict(Eviction::StalledReader))]);
     assert_eq!(first, Some((60_200, stalled)));
 }
+
+#[test]
+fn prompt_and_impatient_clients_pass_slow_readers() {
+    let mut unsent = unsent();
+    let (prompt, impatient) = (AccountId(20), AccountId(21));
+    assert!(may_build(&mut unsent, prompt.0, MIB, 0));
+    unsent.report(prompt, replies(0, MIB), at(0));
+    for id in 1..=prompt.0 {
+        unsent.set_timeout(AccountId(id), Span::from_ms(40_000));
+    }
+    unsent.set_timeout(impatient, Span::from_ms(6_000));
+    for id in 1..=7 {
+        assert!(may_build(&mut unsent, id, MIB, 0));
+        unsent.report(AccountId(id), replies(MIB, 1), at(0));
+    }
+    assert!((8..=impatient.0).all(|id| !may_build(&mut unsent, id, MIB, 0)));
+    for id in [prompt, impatient] {
+        let mut woken = Vec::new();
+        unsent.enforce(at(1), &mut |id, _| woken.push(id));
+        assert_eq!(woken, [id]);
+        assert!(may_build(&mut unsent, id.0, MIB, 0));
+        assert!(!unsent.is_exceeded());
+        unsent.report(id, replies(0, MIB), at(1));
+    }
+    unsent.enforce(at(2), &mut |id, _| panic!("{id:?} must wait"));
+}

@@ -102,7 +102,7 @@ fn a_leader_warns_its_followers_before_it_ends_a_large_session() {
 
 #[test]
 fn a_leader_warns_its_followers_before_it_applies_a_large_multi() {
-    let mut trio = Trio::new(|_| {});
+    let mut trio = Trio::new(|config| config.request_bytes = 2 << 20);
     commit(&mut trio, create_ephemerals(0..20_000));
     assert_eq!(ephemerals(&trio), 0);
     assert!(trio.leader_survives_stall(600));

@@ -9,7 +9,10 @@ fn last_index(net: &Lossy) -> Index {
 #[test]
 fn the_leader_wakes_up_at_the_deadline() {
     let mut net = Lossy::new(|_| {});
-    let (deadline, last) = (net.deadline(), last_index(&net));
+    let deadline = net.deadline();
+    // By now, the session is marked as silent.
+    net.pass(LEASE_MS + 1_000);
+    let last = last_index(&net);
     net.pass_until(deadline - Span(1));
     assert_eq!(net.node(LEADER).deadline(), deadline);
     assert_eq!(last_index(&net), last);
@@ -27,8 +30,11 @@ fn an_expiry_waits_for_a_quorum_and_a_report_can_still_prevent_it() {
     assert_eq!(last_index(&net), last);
     net.report(FOLLOWER, LEADER, 1);
     net.loses = NOTHING;
-    net.pass(100);
-    assert_eq!(net.take_confirmations(), [(1, true)]);
+    // The removal of the session's mark was lost too, so only a second report is confirmed.
+    net.pass(400);
+    net.take_confirmations();
+    net.report(FOLLOWER, LEADER, 2);
+    assert_eq!(net.take_confirmations(), [(2, true)]);
     assert!(net.is_alive());
 }
 
@@ -38,8 +44,10 @@ fn sessions_that_are_overdue_together_share_an_entry() {
     for _ in 0..40 {
         alone.open();
     }
+    // By now, they are marked as silent.
+    alone.pass(EXPIRY_MS / 2);
     let last = alone.zxid();
-    alone.pass(EXPIRY_MS);
+    alone.pass(EXPIRY_MS / 2);
     assert_eq!(alone.node().replica.machine.session_count(), 0);
     assert_eq!(alone.zxid(), last.next());
 }

@@ -232,6 +232,8 @@ impl Execution<'_> {
                     self.end_reconfig(Answer::Outcome(Err(Error::NewConfigNoQuorum)));
                 }
             }
+            // The checks of leases judge these.
+            LogCommand::MarkSilent { .. } | LogCommand::MarkHeard { .. } => {}
             other => {
                 let text = format!("entry {index} is {other:?}, which nobody asked for");
                 return broken(Property::ExactlyOnce, text);

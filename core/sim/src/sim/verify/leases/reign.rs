@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use otterkeeper_node::internal::LOCK_WAIT_SESSION;
 
+use super::marks::Marks;
 use super::{Checked, timeout_of};
 use crate::base::id::{Index, NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -38,6 +39,8 @@ pub(super) struct Reign {
     renewed: BTreeMap<SessionId, Time>,
     /// The sessions whose expiry is proposed, each with the epoch in which it applies.
     ending: BTreeMap<SessionId, Index>,
+    /// The unapplied entries that mark a session as silent, with its epoch then.
+    marking: BTreeMap<SessionId, (Index, Index)>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -73,6 +76,7 @@ impl Reign {
             attachments: VecDeque::new(),
             renewed: BTreeMap::new(),
             ending: BTreeMap::new(),
+            marking: BTreeMap::new(),
         }
     }
 
@@ -104,7 +108,13 @@ impl Reign {
         self.open_rounds.back().unwrap_or(&self.confirmed).number
     }
 
-    pub(super) fn check_step(&mut self, now: Time, view: View<'_>, out: &[NodeOutput]) -> Checked {
+    pub(super) fn check_step(
+        &mut self,
+        now: Time,
+        view: View<'_>,
+        marks: &Marks,
+        out: &[NodeOutput],
+    ) -> Checked {
         let sent = out.iter().filter_map(|output| match output {
             NodeOutput::Send { to, message } => Some((*to, message)),
             _ => None,
@@ -123,7 +133,8 @@ impl Reign {
             self.confirmed = round;
             self.open_rounds.pop_front();
         }
-        self.check_proposals(now, view)?;
+        self.marking.retain(|_, (index, _)| *index > view.applied());
+        self.check_proposals(now, view, marks)?;
         for (to, message) in sent {
             if let PeerMessage::Renewed {
                 number, refused, ..
@@ -190,6 +201,20 @@ impl Reign {
                 "renewed session {session}, which has ended or whose expiry it has proposed"
             ));
         }
+        let is_being_marked = self
+            .marking
+            .get(&session)
+            .is_some_and(|(_, then)| Some(*then) == epoch);
+        if is_being_marked
+            || view
+                .machine()
+                .silent_sessions()
+                .any(|(id, _)| id == session)
+        {
+            return Err(format!(
+                "renewed session {session}, which a later leader may find silent"
+            ));
+        }
         let deadline = view.session_deadline(session).unwrap_or(since);
         if deadline < since + lifetime(view, session) {
             return Err(format!(
@@ -207,7 +232,7 @@ impl Reign {
         *renewed = (*renewed).max(at);
     }
 
-    fn check_proposals(&mut self, now: Time, view: View<'_>) -> Checked {
+    fn check_proposals(&mut self, now: Time, view: View<'_>, marks: &Marks) -> Checked {
         let is_applied = |(index, ..): &mut (Index, _, _)| *index <= view.applied();
         while let Some((index, session, at)) = self.attachments.pop_front_if(is_applied) {
             // A repeated attachment, or one with a wrong password, starts no epoch.
@@ -230,7 +255,23 @@ impl Reign {
                 }
                 Ok(LogCommand::Expire { sessions, .. }) => {
                     for idle in &sessions {
-                        self.check_expiry(now, view, idle)?;
+                        self.check_expiry(self.silence(now, idle.session, marks), view, idle)?;
+                    }
+                }
+                Ok(LogCommand::MarkSilent { sessions, .. }) => {
+                    for idle in &sessions {
+                        self.marking.insert(idle.session, (index, idle.epoch));
+                        let silence = self.silence(now, idle.session, marks).as_ms();
+                        let epoch = view
+                            .machine()
+                            .session(idle.session)
+                            .map(|known| known.epoch);
+                        if epoch == Some(idle.epoch) && idle.ms > silence {
+                            return Err(format!(
+                                "marked session {} as silent for {} ms instead of {silence} ms",
+                                idle.session, idle.ms
+                            ));
+                        }
                     }
                 }
                 _ => {}
@@ -239,13 +280,18 @@ impl Reign {
         Ok(())
     }
 
-    /// An expiry waits for four thirds of the timeout after the last renewal and the election.
-    fn check_expiry(&mut self, now: Time, view: View<'_>, idle: &IdleSession) -> Checked {
+    /// How long a session has certainly had no renewal: since the last one and the election, or
+    /// since the time that its mark proves.
+    fn silence(&self, now: Time, session: SessionId, marks: &Marks) -> Span {
+        let renewed = self.renewed.get(&session).copied().unwrap_or_default();
+        now.since(renewed.max(self.since).min(marks.silent_since(session)))
+    }
+
+    /// An expiry waits until the session has been silent for four thirds of its timeout.
+    fn check_expiry(&mut self, silence: Span, view: View<'_>, idle: &IdleSession) -> Checked {
         let session = idle.session;
         self.ending.insert(session, idle.epoch);
         let is_current = view.machine().session(session).map(|it| it.epoch) == Some(idle.epoch);
-        let renewed = self.renewed.get(&session).copied().unwrap_or_default();
-        let silence = now.since(renewed.max(self.since));
         // No client has that session, and a life checks the length of its wait.
         if is_current && session != LOCK_WAIT_SESSION && silence < lifetime(view, session) {
             return Err(format!(

@@ -276,6 +276,10 @@ impl ClientSink for Sink {
         out.wake();
     }
 
+    fn is_congested(&self) -> bool {
+        !self.0.borrow().buffer.unsent().is_empty()
+    }
+
     fn take_waker(&mut self) -> Option<Waker> {
         self.0.borrow_mut().asleep.take()
     }
