@@ -16,6 +16,7 @@ use otterkeeper_core::config::NodeConfig;
 use otterkeeper_core::node::{Boot, Node, digest_id};
 use otterkeeper_core::request::{Identity, Reply, Request};
 use otterkeeper_core::wire::json::{decode_request, encode_reply};
+use otterkeeper_node::config::FEATURE_LEVEL;
 use otterkeeper_server::storage::files::Dir;
 use otterkeeper_server::storage::identity::DataDir;
 use otterkeeper_server::storage::snapshots::Snapshots;
@@ -402,7 +403,7 @@ fn restore(archive: &str, source: &Fixture) {
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     cluster.wait(0);
-    wait_for_level(&cluster, 0, LEVEL);
+    wait_for_level(&cluster, 0, FEATURE_LEVEL.into());
     assert_restored(&cluster.member(0).http, source);
 }
 

@@ -149,7 +149,6 @@ fn administer(cluster: &Cluster, members: [usize; 2], load: &Load) {
         wait_until("all members count", doctor, |findings| {
             findings.contains("tolerate losing 1 more")
         });
-        operate(cluster, number, "cluster raise-level");
         operate(cluster, other, &format!("cluster transfer {}", number + 1));
         wait_until(
             "it leads",
@@ -169,6 +168,9 @@ fn a_cluster_rolls_to_this_version_and_back() {
         administer(cluster, [first, leader], load);
         roll(cluster, &[second, leader], binary(), load);
         roll(cluster, &leader_last(cluster), &release(), load);
+        roll(cluster, &leader_last(cluster), binary(), load);
+        operate(cluster, first, "cluster raise-level");
+        load.wait_for_more_writes();
     });
 }
 

@@ -625,7 +625,7 @@ impl Node {
             let sessions = replica.machine.sessions();
             replica.deadlines.reset_all(replica.now, sessions);
         }
-        self.cleaning.restart();
+        self.cleaning.restart(replica);
         if !replica.machine.initialised() {
             // A new leader is never too busy: only its no-op entry is uncommitted.
             replica.propose(&LogCommand::Init {

@@ -2,6 +2,7 @@
 
 use std::net::TcpListener;
 
+use otterkeeper_node::config::FEATURE_LEVEL;
 use otterkeeper_tests::process::{
     Cluster, lock_fixed_ports, otterkeeper, wait_for_success, wait_until,
 };
@@ -175,7 +176,7 @@ fn an_interrupted_restore_or_recovery_serves_only_once_it_is_repeated() {
         wait_for_success(&words);
         cluster.run(0);
         cluster.wait(0);
-        wait_for_level(&cluster, 0, LEVEL);
+        wait_for_level(&cluster, 0, FEATURE_LEVEL.into());
         assert_restored(&cluster.member(0).http, &ORDINARY);
     }
 }

@@ -39,7 +39,7 @@ mod stored;
 mod transaction;
 
 pub use cleaning::Cursor;
-pub(crate) use cleaning::Slice;
+pub(crate) use cleaning::{Search, Slice};
 pub(crate) use cost::{cost_of_path, cost_of_reply};
 pub use imported::ImportedSession;
 pub use members::{Members, Pending};

@@ -6,7 +6,7 @@ use crate::base::time::{Span, Time};
 use crate::config::{Flaw, NodeConfig};
 use crate::node::replica::Replica;
 use crate::service::command::LogCommand;
-use crate::service::machine::{Cursor, Slice};
+use crate::service::machine::{Cursor, Search, Slice};
 
 /// Znodes looked at in one step, and so the most that one entry removes.
 const SLICE: usize = 1_000;
@@ -22,6 +22,8 @@ pub(in crate::node) struct Cleaning {
     due: Time,
     /// When a round is to include the containers again.
     containers_due: Time,
+    /// When this leader's election ended an outage, if it did.
+    outage_end: Option<Time>,
     round: Option<Round>,
 }
 
@@ -56,13 +58,15 @@ impl Cleaning {
         Self {
             due: now,
             containers_due: now + Span(interval - now.0 % interval),
+            outage_end: None,
             round: None,
         }
     }
 
     /// Forgets the entry of an earlier term. The timer and the round continue, or else frequent
     /// elections would postpone the cleaning for good.
-    pub(in crate::node) fn restart(&mut self) {
+    pub(in crate::node) fn restart(&mut self, replica: &Replica) {
+        self.outage_end = replica.is_ending_outage().then_some(replica.now);
         if let Some(round) = &mut self.round {
             round.proposed = None;
         }
@@ -108,10 +112,15 @@ impl Cleaning {
         if replica.config.has(Flaw::CleanUpUnbounded) {
             limits.1 = usize::MAX;
         }
-        let Slice { znodes, seen, next } =
-            replica
-                .machine
-                .expired_within(from, limits, date(replica).as_ms(), has_containers);
+        // After an outage, a znode has its time to live again, up to the interval of the checks.
+        let served = self.outage_end.map(|end| replica.now.since(end));
+        let served = served.filter(|served| *served < replica.config.container_check);
+        let search = Search {
+            now_ms: date(replica).as_ms(),
+            spared_ttl_ms: served.map_or(u64::MAX, |served| served.as_ms()),
+            has_containers,
+        };
+        let Slice { znodes, seen, next } = replica.machine.expired_within(from, limits, search);
         let found = !znodes.is_empty();
         if found && !replica.propose(&LogCommand::Clean { znodes }) {
             // Skipping the slice would let a busy leader fall behind for good.
@@ -186,6 +195,22 @@ mod tests {
             alone.node_mut().begin_leadership();
         }
         assert_eq!(expirables(&alone), 0);
+    }
+
+    #[test]
+    fn the_owner_of_a_ttl_znode_has_time_to_return_after_an_outage() {
+        let mut alone = Alone::new();
+        let (conn, ..) = alone.open();
+        for line in ["create -t 5000 /short", "create -t 90000 /long"] {
+            alone.ask(conn, write(line)).unwrap();
+        }
+        alone.now += Span::from_ms(100_000);
+        alone.restart(0);
+        let left = [4_900, 1_500, 53_000, 2_000].map(|ms| {
+            alone.pass(ms);
+            expirables(&alone)
+        });
+        assert_eq!(left, [2, 1, 1, 0]);
     }
 
     /// A leader with twenty slices of expired znodes, at the time of its first check.

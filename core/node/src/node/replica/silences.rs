@@ -196,6 +196,18 @@ impl Replica {
         }
     }
 
+    /// Whether the cluster has not served since this member's start, or for a long time.
+    pub(in crate::node) fn is_ending_outage(&self) -> bool {
+        let Silences {
+            served: (last, applied),
+            outage_end,
+            ..
+        } = &self.silences;
+        *applied == Index(0)
+            || outage_end.now == self.now
+            || self.now.since(last.now) > self.config.leaderless_limit
+    }
+
     /// Lets a new leader continue the timeouts of the marked sessions.
     pub(in crate::node) fn continue_timeouts(&mut self) {
         let silences = &mut self.silences;

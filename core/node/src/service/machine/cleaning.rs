@@ -29,6 +29,15 @@ impl Cursor {
     }
 }
 
+/// What a walk looks for.
+#[derive(Clone, Copy)]
+pub(crate) struct Search {
+    pub(crate) now_ms: u64,
+    /// Znodes with at least this time to live stay, because their owners could not renew them.
+    pub(crate) spared_ttl_ms: u64,
+    pub(crate) has_containers: bool,
+}
+
 /// What one step of such a walk has found.
 pub(crate) struct Slice {
     /// The expired znodes.
@@ -49,7 +58,12 @@ impl Machine {
         many: usize,
         now_ms: u64,
     ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
-        let slice = self.expired_within(from, (many, usize::MAX), now_ms, true);
+        let search = Search {
+            now_ms,
+            spared_ttl_ms: u64::MAX,
+            has_containers: true,
+        };
+        let slice = self.expired_within(from, (many, usize::MAX), search);
         (slice.znodes, slice.next)
     }
 
@@ -65,14 +79,13 @@ impl Machine {
         &self,
         from: Option<Cursor>,
         (many, limit_bytes): (usize, usize),
-        now_ms: u64,
-        with_containers: bool,
+        search: Search,
     ) -> Slice {
         let start = || from.as_ref().map_or(Key::least(0), Cursor::key);
         let overdue = self
             .tree
             .expirables(start())
-            .take_while(|owned| owned.number() <= now_ms);
+            .take_while(|owned| owned.number() <= search.now_ms);
         let first_container = if start().first < CONTAINER {
             Key::least(CONTAINER)
         } else {
@@ -81,7 +94,7 @@ impl Machine {
         let containers = self
             .tree
             .expirables(first_container)
-            .take_while(|_| with_containers);
+            .take_while(|_| search.has_containers);
         let mut expirables = overdue.chain(containers).peekable();
         let (mut found, mut bytes, mut seen) = (Vec::new(), 0, 0);
         for _ in 0..many {
@@ -92,7 +105,7 @@ impl Machine {
             };
             seen += 1;
             let znode = self.tree.get(owned.path());
-            if let Some(expired) = znode.and_then(|znode| if_expired(znode, now_ms)) {
+            if let Some(expired) = znode.and_then(|znode| if_expired(znode, search)) {
                 bytes += cost(&expired.path);
                 found.push(expired);
             }
@@ -109,11 +122,16 @@ impl Machine {
     }
 }
 
-fn if_expired(znode: Znode<'_>, now_ms: u64) -> Option<ExpiredZnode> {
+fn if_expired(znode: Znode<'_>, search: Search) -> Option<ExpiredZnode> {
     let (facts, _) = znode.open();
     let over = match facts.lifetime() {
         Lifetime::Container => facts.counter != 0,
-        Lifetime::Ttl(ms) => ms < now_ms.saturating_sub(facts.mtime_ms),
+        Lifetime::Ttl(ms) => {
+            ms < search
+                .now_ms
+                .saturating_sub(facts.mtime_ms)
+                .min(search.spared_ttl_ms)
+        }
         Lifetime::Persistent | Lifetime::Ephemeral(_) => false,
     };
     (over && facts.num_children == 0).then(|| ExpiredZnode {
