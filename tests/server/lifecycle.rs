@@ -123,6 +123,9 @@ fn with_a_cluster_id_a_server_founds_nothing_and_serves_no_other_cluster() {
 #[test]
 fn an_accidental_cluster_yields_for_good_and_keeps_its_writes() {
     let mut cluster = yielded();
+    // The server stops serving at once, and another thread stores that a moment later.
+    let identity = || std::fs::read_to_string(cluster.data(0).join("identity")).unwrap();
+    wait_until("it is stored", identity, |text| text.contains("yielded"));
     (0..3).for_each(|number| cluster.kill(number));
     cluster.run(0);
     wait_for_state(&cluster, 0, "yielded");
