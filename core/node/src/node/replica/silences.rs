@@ -196,16 +196,10 @@ impl Replica {
         }
     }
 
-    /// Whether the cluster has not served since this member's start, or for a long time.
+    /// Whether an outage is in progress, or has only just ended.
     pub(in crate::node) fn is_ending_outage(&self) -> bool {
-        let Silences {
-            served: (last, applied),
-            outage_end,
-            ..
-        } = &self.silences;
-        *applied == Index(0)
-            || outage_end.now == self.now
-            || self.now.since(last.now) > self.config.leaderless_limit
+        let (limit, (served, _)) = (self.config.leaderless_limit, self.silences.served);
+        self.now.since(served.now) > limit || self.now.since(self.silences.outage_end.now) <= limit
     }
 
     /// Lets a new leader continue the timeouts of the marked sessions.
