@@ -11,7 +11,11 @@ const CLIENT: ClientId = ClientId(1);
 
 /// A cluster whose follower has just sent a report of its one session.
 fn cluster() -> Sim {
-    let mut sim = Sim::launch(SimSettings::as_shipped(3), 1);
+    cluster_with(SimSettings::as_shipped(3))
+}
+
+fn cluster_with(settings: SimSettings) -> Sim {
+    let mut sim = Sim::launch(settings, 1);
     sim.intervene(&SimAction::Campaign(LEADER));
     pass(&mut sim, 500);
     assert_eq!(sim.leader(), Some(LEADER));
@@ -93,7 +97,10 @@ fn a_confirmation_without_a_later_heartbeat_is_reported() {
 
 #[test]
 fn an_expiry_too_soon_after_the_election_is_reported() {
-    let mut sim = cluster();
+    // From level 6 on, the session's mark would justify the expiry.
+    let mut settings = SimSettings::as_shipped(3);
+    settings.level = 5;
+    let mut sim = cluster_with(settings);
     sim.intervene(&SimAction::KillClient(CLIENT));
     pass(&mut sim, 1_000);
     let now = sim.now();
