@@ -20,7 +20,7 @@ use crate::base::id::{Index, LogId, NodeId};
 use crate::config::Flaw;
 
 /// The most bytes of entries that a repeated probe carries again. On a slow link, copies of a longer
-/// one would queue up behind the first, and crowd out the entries after it.
+/// one would queue up behind the first, and delay the entries after it.
 const REPEATED_PROBE_BYTES: u64 = 16 << 10;
 
 /// What a leader sends.

@@ -1,5 +1,7 @@
 //! A member with the znodes, logins and watchers that a row needs. Where two limits exclude each
 //! other, there are fewer znodes.
+//!
+//! This is test code, so it panics if the member refuses a part of the scene.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -225,7 +225,7 @@ mod tests {
     }
 
     fn batch(name: &str, znodes: usize) -> Request {
-        let creates = (0..znodes).map(|it| op(&format!("create -t 100 /{name}{it}")));
+        let creates = (0..znodes).map(|number| op(&format!("create -t 100 /{name}{number}")));
         Request::Multi(creates.collect())
     }
 
