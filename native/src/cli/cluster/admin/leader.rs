@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
 use super::survey::{
-    Answer, Answers, error_text, leader_of, no_leader, reachable, several_clusters, status_of,
-    statuses, survey,
+    Answer, Answers, error_text, leader_of, may_have_leader_soon, no_leader, reachable,
+    several_clusters, status_of, survey,
 };
 use crate::cli::console::failure::{UNKNOWN, UNREACHABLE};
 use crate::cli::remote::Servers;
@@ -21,7 +21,7 @@ use crate::cli::remote::protection::Access;
 
 /// Time limit for a request that copies no data.
 const LIMIT: Duration = Duration::from_secs(90);
-/// How long running servers have to elect a leader. They may have been started a moment ago.
+/// How long running servers have to elect a leader and reply. They may have just started, or stall.
 const ELECTION: Duration = Duration::from_secs(6);
 /// How often an address is asked to find out whether it is a load balancer.
 const PROBES: usize = 8;
@@ -58,7 +58,7 @@ impl<'a> Leader<'a> {
             if let Some(why) = several_clusters(&answers) {
                 return Err(Failed(1, why));
             }
-            if statuses(&answers).next().is_none() || until < Instant::now() {
+            if !may_have_leader_soon(&answers) || until < Instant::now() {
                 return Err(Failed(UNREACHABLE, no_leader(&answers)));
             }
             sleep(Duration::from_millis(100)).await;

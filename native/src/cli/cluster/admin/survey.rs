@@ -23,6 +23,7 @@ use crate::cli::remote::protection::Access;
 
 /// A server that takes longer to reply counts as down.
 const LIMIT: Duration = Duration::from_secs(2);
+const TIMED_OUT: &str = "timed out waiting for a reply";
 
 /// Status of each member, or why there is none, by the address of the member.
 pub(crate) type Answers = BTreeMap<String, Result<Answer, NoStatus>>;
@@ -132,8 +133,7 @@ pub(crate) async fn status_of(access: &Access, server: &str) -> Result<Value, No
         }
     };
     let reply = timeout(LIMIT, ask).await;
-    let (code, body) =
-        reply.map_err(|_| NoStatus::Down("timed out waiting for a reply".to_owned()))??;
+    let (code, body) = reply.map_err(|_| NoStatus::Down(TIMED_OUT.to_owned()))??;
     let why = match code {
         200 => return serde_json::from_str(&body).map_err(not_otterkeeper),
         _ if body.trim().is_empty() => format!("it replied with HTTP status {code}"),
@@ -154,6 +154,15 @@ pub(crate) fn refusals(answers: &Answers) -> Option<String> {
         .iter()
         .map(|(why, servers)| format!("cannot get the status of {}: {why}", servers.join(", ")));
     (!servers.is_empty()).then(|| Vec::from_iter(messages).join("; "))
+}
+
+/// Whether asking again may find a leader, because a server runs or may only be slow.
+pub(super) fn may_have_leader_soon(answers: &Answers) -> bool {
+    answers.values().any(|answer| match answer {
+        Ok(_) => true,
+        Err(NoStatus::Down(why)) => why == TIMED_OUT,
+        Err(NoStatus::Refused(_)) => false,
+    })
 }
 
 /// The addresses at which nothing answers.
