@@ -20,7 +20,10 @@ use crate::service::machine::cost_of_path;
 use crate::service::watch::Watches;
 
 /// The most watches of one request that are restored at once.
-const SLICE: usize = 4_000;
+const SLICE: usize = 1_000;
+/// The work of restoring a one-shot watch, besides its path. It reads the znode and two indexes,
+/// which a herd's watches make too large for the CPU's caches.
+const ONE_SHOT_COST: u64 = 3;
 
 fn cursor(zxid: Index, seen: Option<u32>) -> WatchCursor {
     seen.map_or(zxid.into(), |seen| WatchCursor::new(zxid, seen))
@@ -186,6 +189,8 @@ impl Clients {
             .flat_map(|list| list.iter())
             .map(|path| cost_of_path(path))
             .sum::<u64>();
+        replica.spent +=
+            ONE_SHOT_COST * (had.data.len() + had.exist.len() + had.child.len()) as u64;
         self.restore_one_shot_watches(conn, &had, since, replica);
         self.restore_persistent_watches(conn, &had, since, replica)
     }

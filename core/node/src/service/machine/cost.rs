@@ -9,7 +9,9 @@ use bytes::Bytes;
 use super::Machine;
 use super::transaction::MAX_REMOVED;
 use crate::base::id::SessionId;
-use crate::request::{NodeRequest, Op, Query, Read, ReadKind, Request, Response, Subject};
+use crate::request::{
+    Batch, List, NodeRequest, Op, Query, Read, ReadKind, Request, Response, Subject,
+};
 use crate::service::acl::{self, ENTRIES_PER_COST};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::service::path;
@@ -19,6 +21,7 @@ use crate::service::znode_write::ZnodeOp;
 const BYTES_PER_COST: u64 = 16 << 10;
 /// A path is copied, checked, compared and hashed several times.
 const PATH_BYTES_PER_COST: usize = 256;
+const LONG_PATH_BYTES: usize = 4 << 10;
 /// Reads that cost this much beside their replies are left to another thread.
 const COSTLY: u64 = 32;
 /// So is a multi-read with this many parts.
@@ -65,6 +68,9 @@ impl Machine {
     pub(crate) fn cost_of_request(&self, request: &NodeRequest) -> u64 {
         let request = match request {
             NodeRequest::Standard(request) | NodeRequest::Resume { request, .. } => request,
+            NodeRequest::Read(Batch::One(query)) => {
+                return self.cost_of_one_read(&query.unfiltered());
+            }
             NodeRequest::Read(queries) => {
                 let cost = |query: &Query| self.cost_of_read(&query.unfiltered());
                 return queries
@@ -83,7 +89,7 @@ impl Machine {
             Request::Write(op) => of_op(op),
             Request::Multi(ops) => 1 + ops.iter().map(of_op).sum::<u64>(),
             Request::Once(once) => once.change.ops().iter().map(of_op).sum::<u64>().max(1),
-            Request::Read(read) | Request::Latest(read) => self.cost_of_read(read),
+            Request::Read(read) | Request::Latest(read) => self.cost_of_one_read(read),
             Request::MultiRead(reads) if reads.len() >= MANY_READS => reads.len() as u64 / 4,
             Request::MultiRead(reads) => {
                 1 + reads
@@ -91,7 +97,9 @@ impl Machine {
                     .map(|read| self.cost_of_read(read))
                     .sum::<u64>()
             }
-            Request::List(list) => cost_of_path(&list.path) + self.cost_of_acl(&list.path),
+            Request::List(List { path, .. }) => {
+                cost_of_path(path) + self.cost_of_acl(path) + self.cost_of_listing(path)
+            }
             Request::Explain(Subject::Znode(path)) => {
                 4 * cost_of_path(path) + self.tree.long_acl_entries() / ENTRIES_PER_COST
             }
@@ -118,6 +126,28 @@ impl Machine {
 
     pub(crate) fn has_costly_acl(&self, path: &str) -> bool {
         self.cost_of_acl(path) >= COSTLY
+    }
+
+    fn cost_of_one_read(&self, read: &Read) -> u64 {
+        let lists = read.kind == ReadKind::Children;
+        self.cost_of_read(read)
+            + if lists {
+                self.cost_of_listing(&read.path)
+            } else {
+                0
+            }
+    }
+
+    /// Long paths share no block, so listing them compares each one in full.
+    fn cost_of_listing(&self, path: &str) -> u64 {
+        if path.len() < LONG_PATH_BYTES {
+            return 0;
+        }
+        let children = self
+            .tree
+            .get(path)
+            .map_or(0, |znode| znode.stat().num_children);
+        children as u64 * path.len() as u64 / BYTES_PER_COST
     }
 
     fn cost_of_read(&self, read: &Read) -> u64 {
