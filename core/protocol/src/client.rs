@@ -20,7 +20,9 @@
 //! connection or session.
 //!
 //! A session keeps only 32 replies of 64 KiB in total, so the client has no more writes than that
-//! in flight. Later calls wait their turn.
+//! in flight, and at most 1,000 requests of all kinds. Later calls wait their turn.
+//!
+//! Persistent watches carry over into the next session. One-shot watches end with their session.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -35,6 +37,7 @@ mod config;
 mod data_loss;
 mod io;
 mod parts;
+mod persistent;
 mod search;
 mod slow_replies;
 #[cfg(test)]
@@ -52,6 +55,7 @@ pub mod internal {
 pub use self::config::ClientConfig;
 use self::data_loss::DataLoss;
 pub use self::io::{Event, Input, Outcome, Output};
+use self::persistent::PersistentWatches;
 use self::throttled::Throttled;
 use self::watches::{Key, Watches};
 
@@ -75,6 +79,8 @@ enum Purpose {
     Rearm(Key),
     /// Registers persistent watches again.
     RearmPersistent,
+    /// Adds a persistent watch that the server has dropped, or refused to restore.
+    Resume,
     /// Repeats an authentication.
     Proof,
     Call(u64),
@@ -141,7 +147,7 @@ pub struct Client {
     /// Whether several requests register the persistent watches again. The server repeats missed events for each request
     /// in turn, so until all are answered an event does not prove that earlier ones have arrived.
     in_parts: bool,
-    /// When one-shot watches were last restored.
+    /// When watches were last restored.
     rearmed: Time,
     /// The time of the last arrival.
     heard: Time,
@@ -157,8 +163,7 @@ pub struct Client {
     /// The number of the last write.
     last_number: u64,
     watches: Watches,
-    /// Whether persistent watches carry over into the next session.
-    keeps_watches: bool,
+    persistent: PersistentWatches,
     data_loss: DataLoss,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
@@ -206,7 +211,7 @@ impl Client {
             throttled: Throttled::default(),
             last_number: 0,
             watches: Watches::default(),
-            keeps_watches: false,
+            persistent: PersistentWatches::default(),
             data_loss: DataLoss::default(),
             proofs: Vec::new(),
         }
@@ -301,19 +306,14 @@ impl Client {
     /// Whether a persistent watch of this client matches the event.
     #[must_use]
     pub fn hears(&self, event: &WatchEvent) -> bool {
-        self.watches.hears(event)
-    }
-
-    /// Makes persistent watches resume after an expired session, as they do after a reconnect.
-    pub const fn keep_watches(&mut self) {
-        self.keeps_watches = true;
+        self.persistent.hears(event)
     }
 
     /// Whether a watch other than a recipe's persistent one matches an event that is yet to be
     /// handled.
     #[must_use]
     pub fn is_for_application(&self, event: &WatchEvent) -> bool {
-        self.watches.is_for_application(event)
+        self.persistent.is_for_application(event) || self.watches.hears(event)
     }
 
     /// Handles an input and appends the resulting outputs to `out`.
@@ -338,7 +338,8 @@ impl Client {
                     self.reported_zxid = self.reported_zxid.max(before);
                 }
                 // An event without a registered watch repeats one that was already reported.
-                if self.watches.fired(&event, self.rearming != 0) {
+                let has_fired_once = self.watches.fired(&event);
+                if self.persistent.fired(&event, self.rearming != 0) || has_fired_once {
                     self.tell(Event::Watch(event), out);
                 }
             }

@@ -9,5 +9,6 @@ pub use crate::recipe::dispatcher::{
 pub use crate::recipe::leader::{LeaderEvent, LeaderWatcher};
 pub use crate::recipe::requests::first_failure;
 pub use crate::recipe::routes::Routes;
+pub use crate::recipe::subscription::{Subscription, SubscriptionEvent};
 pub use crate::recipe::subtree::{Subtree, SubtreeEvent};
 pub use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, reply_bytes};

@@ -1,5 +1,5 @@
-//! Locks, leader election, queues, group membership, service discovery, settings, barriers and counters, built on
-//! znodes.
+//! Locks, semaphores, leader election, queues, group membership, service discovery, settings, tree
+//! caches, barriers and counters, built on znodes.
 //!
 //! Each recipe is a small state machine that consumes the client's events and produces requests. The znode layouts
 //! match kazoo's, so applications can share locks and queues with kazoo clients.
@@ -18,6 +18,7 @@
 //!   deletes it, but never mistakes it for its own.
 
 pub mod barrier;
+pub mod cache;
 pub mod counter;
 pub(crate) mod dispatcher;
 pub mod election;
@@ -35,6 +36,7 @@ pub mod service;
 mod set;
 pub mod settings;
 pub(crate) mod steps;
+pub(crate) mod subscription;
 pub(crate) mod subtree;
 mod taker;
 

@@ -224,7 +224,7 @@ pub struct Reconfig {
 pub type Password = [u8; 16];
 
 /// The mode of a persistent watch. The discriminants match ZooKeeper's.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum WatchMode {
     /// Fires when the znode or its list of children changes.
     Persistent = 0,

@@ -152,7 +152,7 @@ pub struct RecipeView<'a> {
     /// Whether it waits or holds something.
     pub status: RecipeStatus,
     /// The members of the group that it watches.
-    pub group: Vec<&'a GroupMember>,
+    pub group: Vec<GroupMember>,
 }
 
 /// Something to iterate over, borrowed from a source.

@@ -441,7 +441,7 @@ impl Sim {
     }
 
     /// The members of the group at a path, as a client's group watcher sees them.
-    pub fn present(&self, client: ClientId, path: &str) -> impl Iterator<Item = &GroupMember> {
+    pub fn present(&self, client: ClientId, path: &str) -> impl Iterator<Item = GroupMember> {
         let client = self.clients.get(&client);
         client
             .into_iter()

@@ -31,6 +31,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     }
     let writer = clients.remove(0);
     let (seen, mut sightings) = mpsc::unbounded_channel();
+    if kind == "cache" {
+        return measure_caches(&writer, path).await;
+    }
     if kind == "queue" {
         fill(&writer, path, numbers[2]).await?;
     }
@@ -63,6 +66,19 @@ async fn main() -> Result<(), Box<dyn Error>> {
         while left > 0 {
             left -= usize::from(sightings.recv().await == Some(true));
         }
+        println!("{}", start.elapsed().as_secs_f64() * 1e3);
+    }
+    Ok(())
+}
+
+/// Loads a new cache for each line of input, and answers with the milliseconds that this took.
+async fn measure_caches(client: &Client, path: &str) -> Result<(), Box<dyn Error>> {
+    let mut cache = None;
+    while spawn_blocking(|| stdin().read_line(&mut String::new())).await?? > 0 {
+        drop(cache.take());
+        tokio::task::yield_now().await;
+        let start = Instant::now();
+        cache = Some(client.cache(path).await?);
         println!("{}", start.elapsed().as_secs_f64() * 1e3);
     }
     Ok(())

@@ -15,8 +15,9 @@ async fn main() -> Result<(), ClientError> {
     println!("acquired with fencing token {}", lock.token());
 
     tokio::select! {
-        () = tokio::time::sleep(Duration::from_secs(5)) => println!("done"),
+        biased;
         () = lock.lost() => println!("stopped: another client may hold the lock"),
+        () = tokio::time::sleep(Duration::from_secs(5)) => println!("done"),
     }
     lock.release().await?;
     client.close().await;

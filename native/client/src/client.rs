@@ -4,12 +4,11 @@ use core::time::Duration;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use otterkeeper_protocol::base::id::{Index, SessionId};
+use otterkeeper_protocol::base::id::{Index as Zxid, SessionId};
 use otterkeeper_protocol::client::{ClientConfig, Outcome};
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{
-    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchKind,
-    WatchMode,
+    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchMode,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
@@ -18,9 +17,8 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::dial::NoConnection;
 use crate::error::{Attempt, CLOSED, ClientError, UNEXPECTED, culprit, why};
 use crate::events::Events;
-use crate::lease::Lease;
 use crate::options::ConnectOptions;
-use crate::task::{Asker, Attachment, Order, Setback, Task, Trial};
+use crate::task::{Asker, Attachment, Order, Setback, Task, Trial, next_id};
 
 /// Time that closing a session has, before it is left to expire.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
@@ -41,11 +39,12 @@ fn why_silent(request: &Request) -> &'static str {
 /// A handle to a session.
 ///
 /// Clones share the session. It stays open until you call [`Client::close`]; if all handles are dropped instead, it
-/// expires after the session timeout.
+/// expires after the session timeout. So close it before `main` returns: a guard that is dropped
+/// at that point has no time to send its release.
 #[derive(Clone, Debug)]
 pub struct Client {
     /// Orders for the task. The channel has no limit of its own: each order belongs to a future or a guard of the
-    /// program, and the task takes orders without waiting and refuses calls beyond its limit.
+    /// program, and the task takes orders without waiting.
     orders: mpsc::UnboundedSender<Order>,
     attachment: Arc<Mutex<Attachment>>,
     servers: Arc<[String]>,
@@ -66,6 +65,17 @@ impl Client {
         if options.servers.is_empty() {
             return Err(ClientError::Unreachable(Vec::new()));
         }
+        let urls = options
+            .servers
+            .iter()
+            .filter(|server| server.contains("://"));
+        let malformed = Vec::from_iter(urls.map(|url| Attempt {
+            server: url.clone(),
+            cause: NoConnection::failed("expected HOST:PORT, not a URL").into_cause(),
+        }));
+        if !malformed.is_empty() {
+            return Err(ClientError::Unreachable(malformed));
+        }
         let servers: Arc<[String]> = options.servers.into();
         let (orders, inbox) = mpsc::unbounded_channel();
         let client = Self {
@@ -84,8 +94,6 @@ impl Client {
             shuffle: options.shuffle,
             timeout_ms: options.timeout_ms,
             read_only: options.read_only,
-            // The task limits plain calls. A recipe whose call is refused would stall.
-            calls: u32::MAX,
             detect_data_loss: true,
             ..ClientConfig::new(u32::try_from(servers.len()).unwrap_or(u32::MAX))
         };
@@ -126,20 +134,6 @@ impl Client {
         self.attachment().disconnect.clone()
     }
 
-    /// Makes persistent watches resume after an expired session, as they do after a reconnect.
-    #[doc(hidden)]
-    pub fn keep_watches(&self) {
-        // A closed client has no watches.
-        let _ = self.orders.send(Order::KeepWatches);
-    }
-
-    /// The lease of the current session.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn lease(&self) -> Lease {
-        self.attachment().lease.clone()
-    }
-
     pub(crate) fn attachment(&self) -> MutexGuard<'_, Attachment> {
         // No code panics while it holds the lock.
         self.attachment
@@ -168,8 +162,8 @@ impl Client {
         }
     }
 
-    /// Subscribes to session and watch events, starting now. The persistent watches of queues,
-    /// settings and services are left out.
+    /// Subscribes to session and watch events, starting now. The persistent watches of recipes and
+    /// of [`Client::watch`] are left out.
     #[must_use]
     pub fn events(&self) -> Events {
         let (sender, events) = mpsc::unbounded_channel();
@@ -184,6 +178,7 @@ impl Client {
 
     /// Sends a raw request and waits for the reply, which may contain a server error.
     ///
+    /// Any number of calls may run at once: they are sent in order, as earlier ones are answered.
     /// If the connection is lost, the request is retried on the next one. The servers apply a retried write only once.
     ///
     /// If the future is dropped, a write may still be applied. Other requests are not affected.
@@ -192,22 +187,8 @@ impl Client {
     /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends first, or if the
     /// client is closed.
     pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
-        match &request {
-            Request::Auth { .. } => self.attachment().protection.authenticate(),
-            Request::AddWatch {
-                path,
-                mode: WatchMode::Recursive,
-                ..
-            } => {
-                self.attachment().queues.watched.insert(path.clone());
-            }
-            Request::RemoveWatches {
-                path,
-                kind: WatchKind::Recursive | WatchKind::Any,
-            } => {
-                self.attachment().queues.watched.remove(path);
-            }
-            _ => {}
+        if matches!(request, Request::Auth { .. }) {
+            self.attachment().protection.authenticate();
         }
         let limit = Instant::now() + self.request_timeout;
         let reads = matches!(
@@ -215,14 +196,16 @@ impl Client {
             Request::Read(_) | Request::Latest(_) | Request::Sync { .. } | Request::Ping
         );
         loop {
-            let (sender, outcome) = oneshot::channel();
-            let order = Order::Call(request.clone(), Asker::Call(sender));
+            let (id, (sender, outcome)) = (next_id(), oneshot::channel());
+            let order = Order::Call(id, request.clone(), Asker::Call(sender));
             self.orders.send(order).map_err(|_| self.closed())?;
             match timeout_at(limit, outcome).await {
+                Err(_) if self.withdraw(id).await => return Err(ClientError::NotSent),
                 Err(_) => return Err(ClientError::OutcomeUnknown(why_silent(&request))),
                 Ok(Err(_)) => return Err(self.closed()),
                 Ok(Ok(Outcome::Answered(reply))) => return Ok(reply),
                 Ok(Ok(_)) if self.attachment().failure.is_some() => return Err(self.closed()),
+                Ok(Ok(Outcome::Unsent)) if self.attachment().is_gone => return Err(CLOSED),
                 Ok(Ok(Outcome::Unsent)) => return Err(ClientError::SessionExpired),
                 Ok(Ok(Outcome::Unknown)) if reads => {}
                 Ok(Ok(Outcome::Unknown)) => {
@@ -230,6 +213,14 @@ impl Client {
                 }
             }
         }
+    }
+
+    /// Takes back a call. Returns whether it was still unsent.
+    async fn withdraw(&self, id: u64) -> bool {
+        let (sender, was_unsent) = oneshot::channel();
+        // A closed client drops the sender.
+        let _ = self.orders.send(Order::Withdraw(id, sender));
+        was_unsent.await.unwrap_or(false)
     }
 
     pub(crate) async fn ask(&self, path: &str, request: Request) -> Result<Response, ClientError> {
@@ -285,6 +276,7 @@ impl Client {
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply.
+    #[doc(alias = "linearizable")]
     pub async fn get_latest(&self, path: &str) -> Result<(Bytes, Stat), ClientError> {
         let read = Read::new(ReadKind::Data, path);
         data_of(self.ask(path, Request::Latest(read)).await?)
@@ -341,6 +333,7 @@ impl Client {
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply.
+    #[doc(alias = "children")]
     pub async fn get_children(&self, path: &str) -> Result<Vec<String>, ClientError> {
         self.read_children(path, false).await
     }
@@ -379,10 +372,11 @@ impl Client {
         self.ask(path, Request::Read(read)).await
     }
 
-    /// Adds a persistent watch.
+    /// Adds a persistent watch whose events arrive in [`Client::events`]. [`Client::watch`] gives
+    /// a watch its own stream instead.
     ///
-    /// The client restores the watch after each reconnect. The server then replays the events that it missed, or the
-    /// client reports [`SessionEvent::WatchOverflow`].
+    /// The client restores the watch after each reconnect, also in a new session. The server then
+    /// replays the events that it missed, or the client reports [`SessionEvent::WatchOverflow`].
     ///
     /// If `since` is set, the server first replays the events after that zxid. Returns `false` if the server's history
     /// does not go back that far.
@@ -395,7 +389,7 @@ impl Client {
         &self,
         path: &str,
         mode: WatchMode,
-        since: Option<Index>,
+        since: Option<Zxid>,
     ) -> Result<bool, ClientError> {
         let request = Request::AddWatch {
             path: path.into(),

@@ -24,6 +24,8 @@ pub enum ClientError {
     OutcomeUnknown(&'static str),
     /// The session expired before the request was sent. Nothing was changed.
     SessionExpired,
+    /// The request timed out before it was sent. Nothing was changed.
+    NotSent,
     /// The server returned this error for the znode at this path. If the error has several possible causes,
     /// [`Client::cause`](crate::Client::cause) returns the one that applies.
     Refused(Error, String),
@@ -43,6 +45,8 @@ pub enum ErrorKind<'a> {
     OutcomeUnknown,
     /// The session expired before the request was sent. Nothing was changed.
     SessionExpired,
+    /// The request timed out before it was sent. Nothing was changed.
+    NotSent,
     /// The server returned an error.
     Server {
         /// The server's error.
@@ -102,6 +106,7 @@ impl ClientError {
             Self::Closed(_) => ErrorKind::Closed,
             Self::OutcomeUnknown(_) => ErrorKind::OutcomeUnknown,
             Self::SessionExpired => ErrorKind::SessionExpired,
+            Self::NotSent => ErrorKind::NotSent,
             Self::Refused(error, path) => ErrorKind::Server {
                 source: *error,
                 path,
@@ -130,6 +135,10 @@ impl fmt::Display for ClientError {
             Self::SessionExpired => {
                 f.write_str("the session has expired, and nothing was changed; try again")
             }
+            Self::NotSent => f.write_str(
+                "the request timed out while it waited for a connection or for earlier requests, \
+                 and nothing was changed",
+            ),
             Self::Refused(error, path) => f.write_str(&explain(*error, path)),
         }
     }

@@ -25,7 +25,7 @@ pub enum SessionEvent {
         server: String,
         /// The session ID.
         session: SessionId,
-        /// Whether an existing session was resumed. A new session has no watches or ephemeral znodes.
+        /// Whether an existing session was resumed. A new one has no one-shot watches or ephemeral znodes.
         resumed: bool,
     },
     /// The connection was lost, and the client is trying to reconnect.
@@ -37,7 +37,8 @@ pub enum SessionEvent {
     Suspended,
     /// A server replied after `Suspended`, so the session is still alive.
     Resumed,
-    /// The session expired. Its ephemeral znodes and watches are gone, and the client opens a new session.
+    /// The session expired. Its ephemeral znodes and one-shot watches are gone. The client opens a
+    /// new session, in which its persistent watches continue.
     Expired {
         /// The expired session.
         session: SessionId,
@@ -49,7 +50,7 @@ pub enum SessionEvent {
     },
     /// A watch fired.
     Watch(WatchEvent),
-    /// A persistent watch may have missed changes, because the server's history does not go back far enough.
+    /// A persistent watch may have missed changes, so read the znodes again.
     WatchOverflow {
         /// The path of the watch.
         path: String,

@@ -1,8 +1,10 @@
 //! A session's deadlines, for code that may have been paused and so cannot wait for an event.
 
+use core::future::poll_fn;
 use core::sync::atomic::{AtomicU64, Ordering};
+use core::task::Poll;
 use core::time::Duration;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use crate::platform::steady_time;
 
@@ -22,6 +24,19 @@ impl Lease {
     #[must_use]
     pub fn is_certain(&self) -> bool {
         steady_time() < self.0.certain_until.load(Ordering::Relaxed)
+    }
+
+    /// Completes when it is polled after the certainty has ended. It needs no timer, because the
+    /// session's `Suspended` wakes whoever waits beside it.
+    pub(crate) async fn lapsed(&self) {
+        poll_fn(|_| {
+            if self.is_certain() {
+                Poll::Pending
+            } else {
+                Poll::Ready(())
+            }
+        })
+        .await;
     }
 
     /// The time that a holder has left to stop, before its session can expire.
@@ -47,5 +62,25 @@ impl Lease {
     /// Keeps the time to stop, because the znodes of a revoked session stay until it expires.
     pub(crate) fn end(&self) {
         self.0.certain_until.store(0, Ordering::Relaxed);
+    }
+}
+
+/// What a callback knows of the guard under which it runs.
+#[derive(Clone, Debug)]
+pub(crate) struct Hold {
+    lease: Lease,
+    guard: Weak<()>,
+}
+
+impl Hold {
+    /// The hold ends when the second value is dropped.
+    pub(crate) fn new(lease: Lease) -> (Self, Arc<()>) {
+        let owner = Arc::new(());
+        let guard = Arc::downgrade(&owner);
+        (Self { lease, guard }, owner)
+    }
+
+    pub(crate) fn is_held(&self) -> bool {
+        self.guard.strong_count() > 0 && self.lease.is_certain()
     }
 }

@@ -1,5 +1,5 @@
 //! An async client for Otterkeeper. It provides znodes and watches, and recipes built on them: locks, leader election,
-//! queues, group membership, service discovery and shared settings.
+//! semaphores, queues, group membership, service discovery, shared settings and tree caches.
 //!
 //! ```no_run
 //! use otterkeeper_client::{Client, ClientError, ConnectOptions, CreateMode};
@@ -21,11 +21,13 @@
 //!
 //! | For | Start with |
 //! |---|---|
+//! | changes | [`Client::watch`], [`Client::watch_recursive`], [`Client::cache`] |
 //! | locks | [`Client::lock`], [`Client::try_lock`], [`LockGuard::transaction`] |
+//! | semaphores | [`LockOptions::limit`] |
 //! | elections | [`Client::lead`], [`Client::elect`], [`Client::watch_leader`] |
 //! | queues | [`Client::enqueue`], [`Client::work`], [`Client::take`], [`Client::shutdown`] |
-//! | groups | [`Client::join`], [`Client::members`] |
-//! | settings | [`Client::settings`], [`Client::update_settings`] |
+//! | groups | [`Client::join`], [`Client::members`], [`Client::get_members`] |
+//! | settings | [`Client::settings`], [`Client::get_settings`], [`Client::update_settings`] |
 //! | subtrees | [`Client::ensure_path`], [`Client::delete_tree`] |
 //!
 //! Settings are updated atomically, so a reader never sees a partial update. Service discovery maps a path to the
@@ -63,11 +65,14 @@
 //! unknown ([`ErrorKind::OutcomeUnknown`]).
 //!
 //! Use [`Client::events`] to receive session and watch events, and [`Client::start`] to run any recipe in [`recipe`].
+//! With the feature `tracing`, the client also records connects, disconnects, expiries and overflows.
 
 // These macros panic if the stream is closed or full.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod access;
+mod cache;
+mod callback;
 mod client;
 mod dial;
 mod error;
@@ -78,28 +83,37 @@ mod leadership;
 mod lease;
 mod link;
 mod lock;
+#[cfg(feature = "tracing")]
+mod log;
+mod mailbox;
 mod observers;
 mod options;
 mod platform;
 mod queue;
+mod registration;
 mod running;
 mod service;
 mod settings;
 mod subtree;
 mod task;
 mod transaction;
+mod watch;
 mod work;
 
 pub use otterkeeper_protocol::base::id::{Index as Zxid, SessionId};
 pub use otterkeeper_protocol::client::{Event, Outcome};
+pub use otterkeeper_protocol::recipe::cache::{TreeChange, Znode};
 pub use otterkeeper_protocol::recipe::group::GroupMember;
 pub use otterkeeper_protocol::recipe::lock::LockEvent;
 pub use otterkeeper_protocol::recipe::settings::{Settings, Update, Written};
 pub use otterkeeper_protocol::request::{
-    Acl, CloseReason, CreateMode, Error, EventKind, Reply, Request, Stat, WatchEvent, WatchMode,
+    Acl, CloseReason, CreateMode, Error, EventKind, Reply, Request, Response, Stat, WatchEvent,
+    WatchMode,
 };
+#[doc(inline)]
 pub use otterkeeper_protocol::{recipe, request};
 
+pub use self::cache::{TreeCache, TreeChanges};
 pub use self::client::Client;
 pub use self::dial::Tls;
 #[doc(hidden)]
@@ -120,8 +134,10 @@ pub use self::options::ConnectOptions;
 #[doc(hidden)]
 pub use self::platform::steady_time;
 pub use self::queue::EntryGuard;
+pub use self::registration::Registration;
 pub use self::running::{Running, unique};
-pub use self::service::{Registration, ServiceEvent, ServiceWatch};
+pub use self::service::{ServiceEvent, ServiceWatch};
 pub use self::settings::SettingsReader;
 pub use self::transaction::Transaction;
+pub use self::watch::{Change, Watch};
 pub use self::work::{Job, WorkOptions};

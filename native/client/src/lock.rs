@@ -1,5 +1,7 @@
 //! A guard-based API for the lock recipe.
 
+use std::sync::{Mutex, PoisonError};
+
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::Index;
 use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
@@ -7,6 +9,7 @@ use otterkeeper_protocol::recipe::{Out, Recipe};
 
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED};
+use crate::lease::Lease;
 use crate::running::{Running, unique};
 use crate::transaction::Transaction;
 
@@ -17,7 +20,10 @@ use crate::transaction::Transaction;
 #[derive(Debug)]
 #[must_use = "the lock is released when the guard is dropped"]
 pub struct LockGuard {
-    lock: Running<Lock>,
+    client: Client,
+    /// Only `is_held` locks this, to handle what has arrived.
+    lock: Mutex<Running<Lock>>,
+    pub(crate) lease: Lease,
     path: String,
     znode: String,
     token: Index,
@@ -30,6 +36,7 @@ pub struct LockGuard {
 pub struct LockOptions {
     name: Bytes,
     kind: Kind,
+    limit: u32,
     is_temporary: bool,
 }
 
@@ -39,6 +46,7 @@ impl LockOptions {
         Self {
             name: Bytes::copy_from_slice(name.as_bytes()),
             kind: Kind::Exclusive,
+            limit: 1,
             is_temporary: false,
         }
     }
@@ -50,6 +58,24 @@ impl LockOptions {
         } else {
             Kind::Exclusive
         };
+        self
+    }
+
+    /// Makes the lock a semaphore with this many holders at most, from 1 to 1,000. They acquire it
+    /// in order of arrival. Where contenders disagree, the smallest limit up to each one counts.
+    ///
+    /// A resource can fence by the highest token only with a limit of 1.
+    ///
+    /// ```no_run
+    /// # use otterkeeper_client::{Client, ClientError, LockOptions};
+    /// # async fn example(client: Client) -> Result<(), ClientError> {
+    /// let permit = client.lock_with("/locks/exports", LockOptions::new("api").limit(3)).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    #[doc(alias = "semaphore")]
+    pub const fn limit(mut self, holders: u32) -> Self {
+        self.limit = holders;
         self
     }
 
@@ -73,9 +99,11 @@ impl Client {
     /// # async fn example(client: Client) -> Result<(), ClientError> {
     /// # async fn write_report(token: u64) {}
     /// let mut lock = client.lock("/locks/report", "nightly job").await?;
+    /// let token = lock.token();
     /// tokio::select! {
-    ///     () = write_report(lock.token()) => {}
+    ///     biased;
     ///     () = lock.lost() => println!("another client may hold the lock"),
+    ///     () = write_report(token) => {}
     /// }
     /// lock.release().await?;
     /// # Ok(())
@@ -149,14 +177,20 @@ impl Client {
         command: fn(&mut Lock, &mut Out<LockEvent>),
     ) -> Result<Option<LockGuard>, ClientError> {
         let lock = Lock::new(path, options.kind, unique(), options.name);
-        let mut lock = self.start(lock.temporary(options.is_temporary));
+        let lock = lock.limit(options.limit).temporary(options.is_temporary);
+        if let Some(cause) = lock.refusal() {
+            return Err(self.bad_arguments(path, cause));
+        }
+        let mut lock = self.start(lock);
         lock.send(command);
         loop {
             match lock.next().await? {
                 LockEvent::Acquired { token } => {
                     return Ok(Some(LockGuard {
                         znode: lock.recipe().held_znode().ok_or(UNEXPECTED)?,
-                        lock,
+                        client: self.clone(),
+                        lease: lock.lease(),
+                        lock: Mutex::new(lock),
                         path: path.into(),
                         token,
                         is_suspended: false,
@@ -171,11 +205,24 @@ impl Client {
 }
 
 impl LockGuard {
+    fn running(&mut self) -> &mut Running<Lock> {
+        self.lock.get_mut().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether the lock is certainly still held. This reads the clock, so it is right even
+    /// after the process was paused. Check it between the steps of work that does not await.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        let mut lock = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
+        while lock.step() {}
+        lock.recipe().token().is_some() && self.lease.is_certain()
+    }
+
     /// Starts a transaction that is applied only if this guard still holds the lock.
     ///
     /// Its first operation is a check of [`LockGuard::znode`], which otherwise fails with `NoNode`.
     pub fn transaction(&self) -> Transaction<'_> {
-        self.lock.client.transaction().check(&self.znode, None)
+        self.client.transaction().check(&self.znode, None)
     }
 
     /// Returns the path of the holder's znode, which exists for as long as it holds the lock.
@@ -197,7 +244,7 @@ impl LockGuard {
     ///
     /// This method is cancel safe: dropping the future loses no events.
     pub async fn next_event(&mut self) -> Option<LockEvent> {
-        let event = self.lock.next_event().await;
+        let event = self.running().next_event().await;
         match event {
             Some(LockEvent::Suspended) => self.is_suspended = true,
             Some(LockEvent::Resumed) => self.is_suspended = false,
@@ -208,10 +255,15 @@ impl LockGuard {
 
     /// Completes when the lock can no longer be relied on, because the session may have expired, has expired or was
     /// closed, or because another client deleted the holder's znode.
+    ///
+    /// It reads the clock whenever it is polled, so put it first in a `biased` select.
     pub async fn lost(&mut self) {
-        while !self.is_suspended && self.lock.recipe().token().is_some() {
-            if self.next_event().await.is_none() {
-                return;
+        let lease = self.lease.clone();
+        while !self.is_suspended && self.running().recipe().token().is_some() {
+            tokio::select! {
+                biased;
+                () = lease.lapsed() => return,
+                event = self.next_event() => if event.is_none() { return },
             }
         }
     }
@@ -221,18 +273,18 @@ impl LockGuard {
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
     pub async fn release(mut self) -> Result<(), ClientError> {
-        self.lock.send(Lock::release);
-        if self.lock.recipe().is_idle() {
+        self.running().send(Lock::release);
+        if self.running().recipe().is_idle() {
             return Ok(());
         }
         loop {
-            match self.lock.next_event().await {
+            match self.running().next_event().await {
                 Some(LockEvent::Released | LockEvent::Lost) => return Ok(()),
                 Some(LockEvent::Failed(error)) => {
                     return Err(ClientError::Refused(error, self.path.clone()));
                 }
                 Some(_) => {}
-                None => return Err(self.lock.client.closed()),
+                None => return Err(self.client.closed()),
             }
         }
     }
@@ -241,6 +293,6 @@ impl LockGuard {
 /// Releases the lock if it is still held, without waiting for the reply.
 impl Drop for LockGuard {
     fn drop(&mut self) {
-        self.lock.send(Lock::release);
+        self.running().send(Lock::release);
     }
 }

@@ -66,7 +66,7 @@ impl Client {
         LeaderWatch { watcher, path }
     }
 
-    /// Follows the members of the group at `path`.
+    /// Follows the members of the group at `path`. [`Client::get_members`] reads them once.
     ///
     /// ```no_run
     /// # use otterkeeper_client::{Client, ClientError};
@@ -98,7 +98,7 @@ impl LeaderWatch {
         let znode = znode.map_err(|error| ClientError::Refused(error, self.path.clone()))?;
         Ok(znode.map(|it| Leader {
             name: String::from_utf8_lossy(&it.data).into_owned(),
-            token: it.token.0,
+            token: it.token,
         }))
     }
 }

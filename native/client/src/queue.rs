@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use self::dispatch::Worker;
 use crate::client::Client;
 use crate::error::ClientError;
+use crate::lease::Lease;
 
 /// The same as kazoo's.
 const DEFAULT_PRIORITY: u16 = 100;
@@ -139,9 +140,28 @@ impl EntryGuard {
 
     /// Completes when another consumer may take the entry. This method is cancel safe.
     pub async fn lost(&mut self) {
+        let lease = self.lease();
         if self.loss.is_none() {
-            self.loss = self.worker.next_event().await;
+            tokio::select! {
+                biased;
+                event = self.worker.next_event() => self.loss = event,
+                () = lease.lapsed() => {}
+            }
         }
+    }
+
+    /// Returns whether the claim is certainly still held. This reads the clock, so it is right even
+    /// after the process was paused.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        self.loss.is_none() && !self.worker.has_event() && self.worker.lease.is_certain()
+    }
+
+    /// The lease of the session that owns the claim.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lease(&self) -> Lease {
+        self.worker.lease.clone()
     }
 
     /// Deletes the entry. Returns `false` if it was lost first, and may be taken again.

@@ -1,16 +1,22 @@
 //! An async driver for recipes.
 
+use core::future::poll_fn;
+use core::task::{Context, Poll, ready};
+use std::collections::VecDeque;
+
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
-use tokio::sync::mpsc;
 
 use crate::client::Client;
 use crate::error::ClientError;
-use crate::task::{Asker, Order, created_ephemeral, discard, seed};
+use crate::lease::Lease;
+use crate::mailbox;
+use crate::task::{Asker, Order, created_ephemeral, discard, next_id, seed};
 
 /// A recipe running on a session. It makes progress only while [`Running::next_event`] is being awaited.
 ///
-/// Dropping it while it is waiting, for example for a lock, cancels the wait and deletes its znode. Anything that it
+/// Dropping it while it is waiting, for example for a lock, cancels the wait and deletes its znode. Its
+/// persistent watch ends, unless another user shares it. Anything that it
 /// already holds stays held until the session ends. [`Client::lock`], [`Client::elect`],
 /// [`Client::join`] and [`Client::take`] return guards that release when they are dropped.
 #[derive(Debug)]
@@ -18,12 +24,11 @@ pub struct Running<R: Recipe> {
     runner: Runner<R>,
     id: u64,
     pub(crate) client: Client,
-    /// Receives the outcomes of the recipe's requests, so that they are in order with the session's events.
-    sender: mpsc::UnboundedSender<Event>,
-    /// It has no limit, because a recipe must see every event of its paths and of the session.
-    events: mpsc::UnboundedReceiver<Event>,
-    /// The recipe's events that were not returned yet, the next one last.
-    ready: Vec<R::Event>,
+    /// The outcomes of the recipe's requests, in order with the events of its paths and the session.
+    events: mailbox::Receiver,
+    /// The recipe's events that were not returned yet.
+    ready: VecDeque<R::Event>,
+    lease: Lease,
 }
 
 impl Client {
@@ -63,23 +68,18 @@ impl Client {
     #[must_use]
     pub fn start<R: Recipe>(&self, mut recipe: R) -> Running<R> {
         recipe.identify(unique());
-        let (sender, events) = mpsc::unbounded_channel();
-        let id = {
-            let mut attachment = self.attachment();
-            attachment.last_recipe += 1;
-            attachment.last_recipe
-        };
+        let (id, (sender, events)) = (next_id(), mailbox::channel());
         // If the client is closed, `next_event` says so.
         let _ = self
             .orders()
-            .send(Order::AddRecipe(id, recipe.watched_paths(), sender.clone()));
+            .send(Order::AddRecipe(id, recipe.watched_paths(), sender));
         Running {
             runner: Runner::new(recipe),
             id,
             client: self.clone(),
-            sender,
             events,
-            ready: Vec::new(),
+            ready: VecDeque::new(),
+            lease: Lease::default(),
         }
     }
 }
@@ -95,11 +95,31 @@ impl<R: Recipe> Running<R> {
         self.drive(|runner, out| runner.send(command, out));
     }
 
-    /// Handles the events that have arrived, so that a command does not act on what is lost.
-    pub(crate) fn catch_up(&mut self) {
-        while let Ok(event) = self.events.try_recv() {
-            self.drive(|runner, out| runner.handle(&event, out));
+    /// The lease of the session that the recipe knows, which owns whatever it has just acquired.
+    #[doc(hidden)]
+    pub fn lease(&self) -> Lease {
+        self.lease.clone()
+    }
+
+    /// Handles an event that has arrived. Returns false if there is none.
+    pub(crate) fn step(&mut self) -> bool {
+        self.events
+            .take()
+            .map(|event| self.handle(&event))
+            .is_some()
+    }
+
+    fn handle(&mut self, event: &Event) {
+        if let Event::Connected { session, .. } = event {
+            let (latest, lease) = self.client.attachment().lease.clone();
+            // Otherwise that session has ended, as a later event will say.
+            self.lease = if latest == *session {
+                lease
+            } else {
+                Lease::default()
+            };
         }
+        self.drive(|runner, out| runner.handle(event, out));
     }
 
     fn drive(&mut self, act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Event>)) {
@@ -107,23 +127,31 @@ impl<R: Recipe> Running<R> {
         self.runner.protection = self.client.attachment().protection.clone();
         act(&mut self.runner, &mut out);
         for (id, request) in out.requests {
-            let asker = Asker::Recipe(self.sender.clone(), id);
+            let asker = Asker::Recipe(self.id, id);
             // If the client is closed, `next_event` says so.
-            let _ = self.client.orders().send(Order::Call(request, asker));
+            let _ = self
+                .client
+                .orders()
+                .send(Order::Call(next_id(), request, asker));
         }
-        self.ready.splice(0..0, out.events.into_iter().rev());
+        self.ready.extend(out.events);
     }
 
     /// Waits for the recipe's next event. Returns `None` once the client is closed.
     ///
     /// This method is cancel safe: dropping the future loses no events.
     pub async fn next_event(&mut self) -> Option<R::Event> {
-        loop {
-            if let Some(event) = self.ready.pop() {
-                return Some(event);
-            }
-            self.advance().await?;
+        poll_fn(|context| self.poll_event(context)).await
+    }
+
+    pub(crate) fn poll_event(&mut self, context: &mut Context<'_>) -> Poll<Option<R::Event>> {
+        while self.ready.is_empty() {
+            let Some(event) = ready!(self.events.poll(context)) else {
+                break;
+            };
+            self.handle(&event);
         }
+        Poll::Ready(self.ready.pop_front())
     }
 
     /// Like [`Running::next_event`], with the reason why the client is closed.
@@ -132,18 +160,13 @@ impl<R: Recipe> Running<R> {
     }
 
     pub(crate) fn ready_event(&mut self) -> Option<R::Event> {
-        self.ready.pop()
+        self.ready.pop_front()
     }
 
     /// Handles one event of the session. Returns `None` once the client is closed.
     pub(crate) async fn advance(&mut self) -> Option<()> {
-        let event = tokio::select! {
-            biased;
-            event = self.events.recv() => event?,
-            // This value's own sender keeps the channel of events open.
-            () = self.client.orders().closed() => self.events.try_recv().ok()?,
-        };
-        self.drive(|runner, out| runner.handle(&event, out));
+        let event = poll_fn(|context| self.events.poll(context)).await?;
+        self.handle(&event);
         Some(())
     }
 }
@@ -158,7 +181,7 @@ impl<R: Recipe> Drop for Running<R> {
         // The task deletes what is created after this.
         self.events.close();
         let mut own = self.runner.take_znode();
-        while let Ok(event) = self.events.try_recv() {
+        while let Some(event) = self.events.take() {
             own = created_ephemeral(&event).map(str::to_owned).or(own);
         }
         if let Some(path) = own {

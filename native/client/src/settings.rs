@@ -18,8 +18,21 @@ pub struct SettingsReader {
 }
 
 impl Client {
+    /// Returns a consistent snapshot of the settings under `path`.
+    ///
+    /// # Errors
+    /// Fails if the server returns an error or the client is closed.
+    #[doc(alias = "getConfig")]
+    pub async fn get_settings(&self, path: &str) -> Result<Settings, ClientError> {
+        let mut reader = self.start(Reader::new(path));
+        reader.send(Reader::load);
+        let path = path.into();
+        SettingsReader { reader, path }.next().await
+    }
+
     /// Reads the settings under `path` and watches them for changes.
     #[must_use]
+    #[doc(alias("config", "watchConfig"))]
     pub fn settings(&self, path: &str) -> SettingsReader {
         let mut reader = self.start(Reader::new(path));
         reader.send(Reader::read);

@@ -2,6 +2,7 @@
 //! outcomes.
 
 use core::hash::BuildHasher;
+use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 use std::collections::HashMap;
 use std::hash::RandomState;
@@ -13,15 +14,15 @@ use otterkeeper_protocol::client::internal::part_arrived;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::Routes;
 use otterkeeper_protocol::recipe::Protection;
-use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
+use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response, WatchEvent};
 use otterkeeper_protocol::wire::client::ServerFrame;
-use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
 use crate::dial::{NoConnection, Tls};
 use crate::lease::Lease;
 use crate::link::{Arrival, Link};
+use crate::mailbox;
 use crate::platform::steady_time;
 use crate::queue::registry::Queues;
 
@@ -32,15 +33,13 @@ const LONGEST_WAIT: Duration = Duration::from_secs(1);
 /// Frames that a connection may read ahead of the task.
 const ARRIVALS: usize = 256;
 
-/// Further plain calls are refused.
-const CALLS: usize = ClientConfig::new(1).calls as usize;
-
 /// The server and the session that handles show.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Attachment {
     pub(crate) server: String,
     pub(crate) session: SessionId,
-    pub(crate) lease: Lease,
+    /// The latest lease, and the session that it belongs to.
+    pub(crate) lease: (SessionId, Lease),
     /// The latest error that the server gave a cause for, and that cause.
     pub(crate) refusal: Option<(Error, String)>,
     /// The cause that the server gave for the end of the latest connection.
@@ -48,22 +47,22 @@ pub(crate) struct Attachment {
     pub(crate) protection: Protection,
     /// Why the client has closed by itself.
     pub(crate) failure: Option<&'static str>,
+    pub(crate) is_gone: bool,
     pub(crate) queues: Queues,
-    pub(crate) last_recipe: u64,
 }
 
 /// An order of a handle.
 #[derive(Debug)]
 pub(crate) enum Order {
-    /// Send a request, and give its outcome to the asker.
-    Call(Request, Asker),
+    /// Send a request as the call with this ID, and give its outcome to the asker.
+    Call(u64, Request, Asker),
+    /// Take back this call, and say whether it was still unsent.
+    Withdraw(u64, oneshot::Sender<bool>),
     /// Send the session's events, and those of the application's watches, to this channel.
     Listen(mpsc::UnboundedSender<Event>),
     /// Send the session's events, and the watch events of these paths, to the recipe with this ID.
-    AddRecipe(u64, Option<Vec<String>>, mpsc::UnboundedSender<Event>),
+    AddRecipe(u64, Option<Vec<String>>, mailbox::Sender),
     RemoveRecipe(u64),
-    /// Carry persistent watches over into later sessions.
-    KeepWatches,
     /// End the task and leave the session to expire.
     Stop,
 }
@@ -72,8 +71,8 @@ pub(crate) enum Order {
 #[derive(Debug)]
 pub(crate) enum Asker {
     Call(oneshot::Sender<Outcome>),
-    /// A recipe, and its own ID for the request.
-    Recipe(mpsc::UnboundedSender<Event>, u64),
+    /// A recipe's ID, and its own ID for the request.
+    Recipe(u64, u64),
     /// A recipe that has ended, and cleans up.
     Nobody,
 }
@@ -112,9 +111,8 @@ pub(crate) struct Task {
     /// The other end of `arrivals`, which each connection gets.
     arrivals_sender: mpsc::Sender<(u64, Arrival)>,
     listeners: Vec<mpsc::UnboundedSender<Event>>,
-    recipes: HashMap<u64, mpsc::UnboundedSender<Event>>,
+    recipes: HashMap<u64, mailbox::Sender>,
     routes: Routes,
-    last_call: u64,
     askers: HashMap<u64, Asker>,
 }
 
@@ -145,7 +143,6 @@ impl Task {
             listeners: Vec::new(),
             recipes: HashMap::new(),
             routes: Routes::default(),
-            last_call: 0,
             askers: HashMap::new(),
         }
     }
@@ -197,24 +194,16 @@ impl Task {
 
     fn ordered(&mut self, order: Order) {
         match order {
-            Order::Call(_, Asker::Call(sender)) if self.askers.len() >= CALLS => {
-                let _ = sender.send(Outcome::Unsent);
-            }
-            Order::Call(request, asker) => {
-                self.last_call += 1;
-                let id = self.last_call;
-                let is_plain = matches!(asker, Asker::Call(_));
-                self.askers.insert(id, asker);
-                if is_plain {
-                    self.input(Input::Call { id, request });
-                } else {
-                    let (now, mut out) = (self.now(), Vec::new());
-                    self.core.call_for_recipe(now, id, request, &mut out);
-                    self.carry_out(out, false);
-                }
+            Order::Call(id, request, asker) => self.call(id, request, asker),
+            Order::Withdraw(id, reply) => {
+                self.askers.remove(&id);
+                let _ = reply.send(self.core.withdraw(id));
             }
             Order::Listen(listener) => {
-                self.greet(&listener);
+                if let Some(event) = self.greeting() {
+                    // It may have gone already.
+                    let _ = listener.send(event);
+                }
                 // A quiet session has no events that would remove them.
                 if self.listeners.len() == self.listeners.capacity() {
                     self.listeners.retain(|it| !it.is_closed());
@@ -222,30 +211,45 @@ impl Task {
                 self.listeners.push(listener);
             }
             Order::AddRecipe(id, paths, events) => {
-                self.greet(&events);
+                self.greeting().and_then(|event| events.send(event));
                 self.routes.add(id, paths);
                 self.recipes.insert(id, events);
             }
             Order::RemoveRecipe(id) => {
-                self.routes.remove(id);
                 self.recipes.remove(&id);
+                if let Some((path, mode)) = self.routes.remove(id)
+                    && let Some(removal) = self.core.release_watch(path, mode)
+                {
+                    self.call(next_id(), removal, Asker::Nobody);
+                }
             }
-            Order::KeepWatches => self.core.keep_watches(),
             Order::Stop => self.input(Input::Stop),
         }
     }
 
-    /// Tells a new listener or recipe about the current session.
-    fn greet(&self, events: &mpsc::UnboundedSender<Event>) {
-        if let (session @ SessionId(1..), Some(server)) = (self.core.session(), self.core.server())
-        {
-            // It may have gone already.
-            let _ = events.send(Event::Connected {
-                server,
-                session,
-                resumed: true,
-            });
+    fn call(&mut self, id: u64, request: Request, asker: Asker) {
+        if let Asker::Recipe(recipe, _) = asker {
+            self.routes.note(recipe, &request);
         }
+        let is_plain = matches!(asker, Asker::Call(_));
+        self.askers.insert(id, asker);
+        if is_plain {
+            self.input(Input::Call { id, request });
+        } else {
+            let (now, mut out) = (self.now(), Vec::new());
+            self.core.call_for_recipe(now, id, request, &mut out);
+            self.carry_out(out, false);
+        }
+    }
+
+    /// What a new listener or recipe is to know about the current session.
+    fn greeting(&self) -> Option<Event> {
+        let (session, server) = (self.core.session(), self.core.server()?);
+        (session != SessionId(0)).then_some(Event::Connected {
+            server,
+            session,
+            resumed: true,
+        })
     }
 
     fn arrived(&mut self, link: u64, arrival: Arrival) {
@@ -314,8 +318,9 @@ impl Task {
     /// `is_for_recipes` keeps a watch event from the listeners.
     fn carry_out(&mut self, out: Vec<Output>, is_for_recipes: bool) {
         self.update_lease();
-        if let Some(why) = self.core.failure() {
-            self.lock_attachment().failure = Some(why);
+        if self.core.is_gone() {
+            let mut attachment = self.lock_attachment();
+            (attachment.is_gone, attachment.failure) = (true, self.core.failure());
         }
         for output in out {
             match output {
@@ -341,7 +346,7 @@ impl Task {
         if self.leased_session != self.core.session() {
             self.leased_session = self.core.session();
             core::mem::take(&mut self.lease).end();
-            self.lock_attachment().lease = self.lease.clone();
+            self.lock_attachment().lease = (self.leased_session, self.lease.clone());
         }
         let (certain_until, stop_by) = (self.core.certain_until(), self.core.stop_by());
         self.lease
@@ -357,11 +362,14 @@ impl Task {
                     (Some(Asker::Call(sender)), Event::Done { outcome, .. }) => {
                         drop(sender.send(outcome));
                     }
-                    (Some(Asker::Recipe(events, id)), Event::Done { outcome, .. }) => {
+                    (Some(Asker::Recipe(recipe, id)), Event::Done { outcome, .. }) => {
+                        let event = Event::Done { id, outcome };
+                        let undelivered = match self.recipes.get(&recipe) {
+                            Some(events) => events.send(event),
+                            None => Some(event),
+                        };
                         // A recipe that was dropped meanwhile leaves no znode.
-                        if let Err(SendError(event)) = events.send(Event::Done { id, outcome })
-                            && let Some(path) = created_ephemeral(&event)
-                        {
+                        if let Some(path) = undelivered.as_ref().and_then(created_ephemeral) {
                             self.ordered(discard(path.to_owned()));
                         }
                     }
@@ -390,21 +398,36 @@ impl Task {
             | Event::Missed { .. }
             | Event::Watch(_) => {}
         }
-        // A recipe that has gone is about to be removed.
-        let send = |recipe: &mpsc::UnboundedSender<Event>| drop(recipe.send(event.clone()));
-        if let Event::Watch(watch) = &event {
-            let ids = self.routes.receivers(watch);
-            ids.iter()
-                .filter_map(|id| self.recipes.get(id))
-                .for_each(send);
-            if is_for_recipes {
-                return;
-            }
-        } else {
-            self.recipes.values().for_each(send);
+        #[cfg(feature = "tracing")]
+        if !matches!(event, Event::Watch(_)) {
+            // A subscriber may call the client, so the lock must be free.
+            let attachment = self.lock_attachment();
+            let (server, cause) = (attachment.server.clone(), attachment.disconnect.clone());
+            drop(attachment);
+            crate::log::record(&event, &server, cause.as_deref());
         }
-        self.listeners
-            .retain(|listener| listener.send(event.clone()).is_ok());
+        self.send_to_recipes(&event);
+        if !(is_for_recipes && matches!(event, Event::Watch(_))) {
+            self.listeners
+                .retain(|listener| listener.send(event.clone()).is_ok());
+        }
+    }
+
+    /// A recipe that has gone is about to be removed, so failures do not matter.
+    fn send_to_recipes(&mut self, event: &Event) {
+        let ids = match event {
+            Event::Watch(WatchEvent { path, .. }) | Event::Missed { path } => {
+                self.routes.receivers(path)
+            }
+            _ => self.recipes.keys().copied().collect(),
+        };
+        for id in ids {
+            match (self.recipes.get_mut(&id), self.routes.watch_of(id), event) {
+                (Some(events), Some(path), Event::Watch(_)) => events.send_or_overflow(event, path),
+                (Some(events), ..) => drop(events.send(event.clone())),
+                (None, ..) => {}
+            }
+        }
     }
 
     fn disconnected(&mut self, reason: Option<CloseReason>) {
@@ -459,11 +482,14 @@ pub(crate) fn created_ephemeral(event: &Event) -> Option<&str> {
 
 /// Deletes a znode, whatever the outcome.
 pub(crate) fn discard(path: String) -> Order {
-    without_reply(Request::Write(Op::delete(path, -1)))
+    let request = Request::Write(Op::delete(path, -1));
+    Order::Call(next_id(), request, Asker::Nobody)
 }
 
-pub(crate) const fn without_reply(request: Request) -> Order {
-    Order::Call(request, Asker::Nobody)
+/// A new ID for a call or a recipe.
+pub(crate) fn next_id() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(1);
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
 /// Waits for a deadline of the core that is so many microseconds away, if there is one, but not too long.

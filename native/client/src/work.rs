@@ -15,8 +15,10 @@ use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use crate::callback;
 use crate::client::Client;
 use crate::error::{CLOSED, ClientError};
+use crate::lease::Hold;
 use crate::queue::EntryGuard;
 
 const MOST_WORKERS: usize = 10_000;
@@ -74,28 +76,38 @@ pub struct Job {
     pub value: Bytes,
     /// The fencing token. A later consumer of the same entry gets a higher one.
     pub token: u64,
-    is_given_back: SharedFlag,
+    attempt: Attempt,
 }
 
 impl Job {
+    /// Returns false once the handler has ended, or its session may have expired. This reads the
+    /// clock, so check it between the steps of work that does not await.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        self.attempt.hold.is_held()
+    }
+
     /// Makes the entry return to the queue a second after the handler ends, whatever its result.
     /// Use it if the job cannot be done yet, for example because a database is down.
     pub fn give_back(&self) {
-        self.is_given_back.0.store(true, Ordering::Relaxed);
+        self.attempt.is_given_back.store(true, Ordering::Relaxed);
     }
 }
 
 /// Shared by the clones of a job, and ignored when jobs are compared.
-#[derive(Clone, Default, Debug)]
-struct SharedFlag(Arc<AtomicBool>);
+#[derive(Clone, Debug)]
+struct Attempt {
+    is_given_back: Arc<AtomicBool>,
+    hold: Hold,
+}
 
-impl PartialEq for SharedFlag {
+impl PartialEq for Attempt {
     fn eq(&self, _other: &Self) -> bool {
         true
     }
 }
 
-impl Eq for SharedFlag {}
+impl Eq for Attempt {}
 
 impl Client {
     /// Runs `handler` on a queue's entries until [`Client::shutdown`] or [`Client::close`].
@@ -106,15 +118,18 @@ impl Client {
     ///
     /// All handlers run in the caller's task, so move blocking work to another thread. Dropping
     /// this future cancels them, and returns their entries to the queue. [`Client::work_until`]
-    /// lets them end instead.
+    /// lets them end instead. Each job runs a clone of `handler`, so let it borrow what is large, or
+    /// share that in an `Arc`.
     ///
     /// ```no_run
     /// # use otterkeeper_client::{Client, ClientError, Job, WorkOptions};
     /// # async fn resize(job: &[u8], token: u64) -> std::io::Result<()> { Ok(()) }
     /// # async fn example(client: Client) -> Result<(), ClientError> {
-    /// let handler = async |job: Job| resize(&job.value, job.token).await;
-    /// let options = WorkOptions::new("resizer").concurrency(10);
-    /// client.work("/queues/jobs", handler, options).await?;
+    /// tokio::spawn(async move {
+    ///     let handler = async |job: Job| resize(&job.value, job.token).await;
+    ///     let options = WorkOptions::new("resizer").concurrency(10);
+    ///     client.work("/queues/jobs", handler, options).await
+    /// });
     /// # Ok(())
     /// # }
     /// ```
@@ -125,7 +140,7 @@ impl Client {
     pub async fn work<E: Display>(
         &self,
         path: &str,
-        handler: impl AsyncFn(Job) -> Result<(), E>,
+        handler: impl AsyncFn(Job) -> Result<(), E> + Clone,
         options: WorkOptions,
     ) -> Result<(), ClientError> {
         self.work_until(path, handler, options, pending()).await
@@ -139,7 +154,7 @@ impl Client {
     pub async fn work_until<E: Display>(
         &self,
         path: &str,
-        handler: impl AsyncFn(Job) -> Result<(), E>,
+        handler: impl AsyncFn(Job) -> Result<(), E> + Clone,
         options: WorkOptions,
         stop: impl Future<Output = ()>,
     ) -> Result<(), ClientError> {
@@ -155,7 +170,7 @@ impl Client {
                     _ = stopped.wait_for(|is_stopped| *is_stopped) => return Ok(()),
                     entry = self.take(path, &options.name) => entry?,
                 };
-                run(entry, &handler, &options).await?;
+                run(entry, handler.clone(), &options).await?;
             }
         };
         let workers = (0..options.concurrency).map(async |_| {
@@ -180,21 +195,26 @@ impl Client {
 /// Runs one job, and reports its result to the servers. A lost claim is no error.
 async fn run<E: Display>(
     mut entry: EntryGuard,
-    handler: &impl AsyncFn(Job) -> Result<(), E>,
+    handler: impl AsyncFnOnce(Job) -> Result<(), E>,
     options: &WorkOptions,
 ) -> Result<(), ClientError> {
+    let (hold, handling_owner) = Hold::new(entry.lease());
+    let is_given_back = Arc::default();
     let job = Job {
         name: entry.name().into(),
         value: entry.value().clone(),
         token: entry.token(),
-        is_given_back: SharedFlag::default(),
+        attempt: Attempt {
+            is_given_back,
+            hold,
+        },
     };
     let mut report = GiveBackReport {
         job: &job,
         log: Some(options.on_give_back),
     };
     // An entry that makes its handler panic would otherwise bring down every consumer in turn.
-    let handling = AssertUnwindSafe(async { handler(job.clone()).await }).catch_unwind();
+    let handling = AssertUnwindSafe(callback::call(handler, job.clone())).catch_unwind();
     let handling = handling.map(|outcome| match outcome {
         Ok(result) => result.map_err(|error| error.to_string()),
         Err(_) => Err("the handler panicked".into()),
@@ -204,11 +224,12 @@ async fn run<E: Display>(
         () = entry.lost() => None,
         result = handling => Some(result),
     };
+    drop(handling_owner);
     let Some(result) = result else {
         report.send(&"its claim may have been lost");
         return entry.give_back().await;
     };
-    if job.is_given_back.0.load(Ordering::Relaxed) {
+    if job.attempt.is_given_back.load(Ordering::Relaxed) {
         report.send(
             &result
                 .err()

@@ -206,7 +206,9 @@ fn the_roll_agrees_with_the_members() {
                         ..
                     } => {
                         let name = |data: &[u8]| String::from_utf8_lossy(data).into_owned();
-                        let seats = seats.into_iter().map(|seat| (name(&seat.data), seat.token));
+                        let seats = seats
+                            .into_iter()
+                            .map(|seat| (name(&seat.data), Index(seat.token)));
                         seen.insert(client, seats.collect());
                     }
                     other => panic!("seed {seed}: {other:?}"),

@@ -166,7 +166,7 @@ fn a_directory_agrees_with_those_who_serve() {
                     RecipeEvent::Directory { event, .. } => {
                         let seat = |seat: otterkeeper_core::recipe::group::GroupMember| {
                             let address = String::from_utf8_lossy(&seat.data).into_owned();
-                            (seat.name, (address, seat.token))
+                            (seat.name, (address, Index(seat.token)))
                         };
                         match event {
                             DirectoryEvent::All(seats) => {

@@ -40,6 +40,7 @@ import type {
   Stat,
   Subscription,
   TimeoutClock,
+  TreeCache,
   WaitOptions,
   WatchEvent,
   Work,
@@ -49,7 +50,7 @@ import type {
   ZnodeOptions,
 } from "./types.js";
 import { Stream, abortable } from "./waiting.js";
-import { Watches } from "./watches.js";
+import { cache, watch } from "./watches.js";
 import { runWorkers } from "./workers.js";
 
 const CLOSE_LIMIT = 3000;
@@ -75,12 +76,15 @@ function toValues(entries: [string, Uint8Array][]): Record<string, string> {
   return values;
 }
 
+function toConfig(update: Update): Config | false {
+  return update.type === "config" && { version: update.version, values: toValues(update.values) };
+}
+
 /** A session. It moves between servers by itself, and a new one replaces it if it expires. */
 export class Client {
   /** Code that takes its time from here runs unchanged under `otterkeeper/testing`. */
   readonly clock: TimeoutClock;
   #session: Session;
-  #watches: Watches;
   #queues: Queues;
   #producers: Producers;
   #acl: Acl[];
@@ -89,8 +93,7 @@ export class Client {
   /** @internal */
   constructor(session: Session, acl: Acl[]) {
     this.#session = session;
-    this.#watches = new Watches(session);
-    this.#queues = new Queues(session, this.#watches);
+    this.#queues = new Queues(session);
     this.#producers = new Producers(session);
     this.#acl = acl;
     this.clock = clockOf(session.runtime);
@@ -112,7 +115,7 @@ export class Client {
     this.#session.bind(stream);
     stream.onEnd(
       this.#session.listen((notice) => {
-        if (notice.type !== "closed" && notice.type !== "missed") stream.push(notice);
+        if (notice.type !== "closed") stream.push(notice);
       }),
     );
     return stream;
@@ -148,10 +151,7 @@ export class Client {
     if (parts.some((part) => typeof part !== "string"))
       throw new TypeError("credentials need a user and a password, or a token");
     this.#session.run((engine) => engine.authenticated());
-    await abortable(
-      this.#session.callNow({ Auth: { scheme, proof: toBytes(parts.join(":")) } }, ""),
-      signal,
-    );
+    await this.#session.call({ Auth: { scheme, proof: toBytes(parts.join(":")) } }, [""], signal);
   }
 
   #read(kind: string, path: string, options: ReadOptions = {}): Promise<Response> {
@@ -266,8 +266,13 @@ export class Client {
     path: string,
     options: Abortable & { recursive?: boolean } = {},
   ): Promise<Subscription<WatchEvent>> {
-    const { recursive, signal } = known(options, "recursive signal");
-    return this.#watches.open(path, recursive ? "Recursive" : "Persistent", signal);
+    const { recursive = false, signal } = known(options, "recursive signal");
+    return watch(this.#session, path, recursive, signal);
+  }
+
+  /** Resolves once the subtree is loaded, and keeps that copy up to date until it is closed. */
+  async cache(path: string, options?: Abortable): Promise<TreeCache> {
+    return cache(this.#session, path, signalOf(options));
   }
 
   /**
@@ -298,12 +303,13 @@ export class Client {
     options: LockOptions,
     waits: boolean,
   ): Promise<T> {
-    known(options, "name shared temporary signal waitSignal");
+    known(options, "name shared limit temporary signal waitSignal");
     const { name = "", shared = false, temporary = false, signal, waitSignal } = options;
+    const limit = integer("limit", options.limit ?? 1, 1, 1000);
     return hold(
       this.#session,
       path,
-      this.#recipe(path, { Lock: { name, shared, temporary, waits } }),
+      this.#recipe(path, { Lock: { name, shared, limit, temporary, waits } }),
       (held, { name: znode }) =>
         work({ ...held, znode, transaction: (ops) => this.#fenced(path, znode, ops) }),
       { signal, waitSignals: [waitSignal] },
@@ -346,9 +352,12 @@ export class Client {
   /** Is a member of a group while `work` runs. The other members can read `data`. */
   async join<T>(path: string, data: Data, work: Work<T>, options?: JoinOptions): Promise<T> {
     const signal = signalOf(options, "rejoin signal");
-    const start = this.#recipe(path, { Join: { data: toBytes(data) } });
+    const member = { data: toBytes(data), again: false };
+    const start = this.#recipe(path, { Join: member });
     const attempt = (work: Work<T>): Promise<T> =>
-      hold(this.#session, path, start, (held) => work(held), { signal });
+      hold(this.#session, path, start, (held) => work(held), { signal }).finally(() => {
+        member.again = true;
+      });
     return options?.rejoin ? repeatAfterLoss(path, attempt, work, [signal]) : attempt(work);
   }
 
@@ -392,18 +401,11 @@ export class Client {
 
   /** Yields a consistent snapshot of a configuration, at first and after changes. */
   watchConfig(path: string, options?: Abortable): Subscription<Config> {
-    const convert = (update: Update): Config | false =>
-      update.type === "config" && {
-        version: update.version,
-        values: toValues(update.values),
-      };
-    const stream = follow(this.#session, path, "Config", convert, signalOf(options));
-    stream.onEnd(this.#watches.retain(path, "Recursive"));
-    return stream;
+    return follow(this.#session, path, "WatchConfig", toConfig, signalOf(options));
   }
 
   async getConfig(path: string, options?: Abortable): Promise<Config> {
-    return first(this.#session, this.watchConfig(path, options));
+    return this.#once(path, "Config", toConfig, signalOf(options));
   }
 
   /** Changes several keys atomically, and returns the new version. `null` deletes a key. */

@@ -35,7 +35,10 @@ export class OutcomeUnknownError extends OtterkeeperError {
   }
 }
 
-/** No server opened a session (`UNREACHABLE`), or the client is `CLOSED`. The message says why. */
+/**
+ * No server opened a session (`UNREACHABLE`), a request timed out before it was sent (`NOT_SENT`),
+ * or the client is `CLOSED`. The message says why.
+ */
 export class ConnectionError extends OtterkeeperError {
   override name = "ConnectionError";
 }

@@ -33,6 +33,8 @@ export type {
   Stat,
   Subscription,
   TimeoutClock,
+  TreeCache,
+  TreeChange,
   Value,
   WaitOptions,
   WatchEvent,

@@ -10,7 +10,7 @@ export interface RawAcl {
   perms: number;
 }
 
-export interface RawEvent {
+interface RawEvent {
   kind: keyof typeof EVENTS;
   path: string;
   zxid: bigint;
@@ -49,8 +49,11 @@ export type Update =
   | { type: "members"; members: [string, Uint8Array, bigint][] }
   | { type: "config"; version: number; values: [string, Uint8Array][] }
   | { type: "written"; version: number }
+  | { type: "watch"; event: RawEvent }
+  | { type: "znodes"; znodes: [string, Uint8Array, RawStat][] }
+  | { type: "removed"; path: string }
   | { type: "failed"; error: Failure }
-  | { type: "done" | "lost" | "ended" };
+  | { type: "done" | "overflow" | "lost" | "ended" };
 
 export const EVENTS = {
   NodeCreated: "created",
@@ -71,6 +74,7 @@ const FIELDS: Record<string, string> = {
 const TYPES: Record<string, string> = {
   name: "string",
   version: "number",
+  limit: "number",
   shared: "boolean",
   rejoin: "boolean",
   temporary: "boolean",

@@ -5,7 +5,6 @@ import { Bytes, type Verdict } from "./messages.js";
 import { type Start, hold } from "./recipes.js";
 import { type Session, requirePath } from "./session.js";
 import type { ClaimedJob, WaitOptions } from "./types.js";
-import type { Watches } from "./watches.js";
 
 /** How long the listing and the watch outlive the last worker, who usually comes right back. */
 const LINGER = 1000;
@@ -32,10 +31,7 @@ export class Queues {
   #workers = new Set<Promise<void>>();
   #draining?: Error;
 
-  constructor(
-    readonly session: Session,
-    readonly watches: Watches,
-  ) {
+  constructor(readonly session: Session) {
     session.listen(({ type }) => {
       if (type === "closed") this.#queues.forEach((queue) => queue.cancelStop?.());
     });
@@ -119,11 +115,9 @@ export class Queues {
       (engine, id) => engine.start(id, path, "Queue"),
       () => {},
     );
-    const unwatch = this.watches.retain(path, "Recursive");
     const stop = (): void => {
       this.#queues.delete(path);
       this.session.run((engine) => engine.stop(id));
-      unwatch();
     };
     const queue = { id, workers: 0, stop };
     this.#queues.set(path, queue);

@@ -1,14 +1,12 @@
 // Drives the engine: gives it the time and what arrives, and carries out what it reports.
 
 import { ConnectionError, OutcomeUnknownError, RequestError, traced } from "./errors.js";
-import { type RawEvent, type Response, type Update, toError } from "./messages.js";
+import { type Response, type Update, toError } from "./messages.js";
 import type { Runtime, Socket } from "./runtime.js";
 import type { SessionEvent } from "./types.js";
 import { type Stream, abortable } from "./waiting.js";
 import { type Engine, type Report, checkPath } from "./wasm/engine.js";
 
-/** Further calls wait here. A server keeps only so many replies for writes that are resent. */
-const IN_FLIGHT = 256;
 /** Timers stand still while the machine sleeps, so the clock is read at least this often. */
 const LONGEST_WAIT = 1000;
 const HEARTBEAT = '{"heartbeat":true}';
@@ -16,19 +14,16 @@ const MESSAGE_TOO_BIG = 1009;
 /** A server would hang up on a much longer one. */
 const LONGEST_PATH = 1 << 20;
 
-export type Notice =
-  | SessionEvent
-  | { type: "missed"; path: string }
-  | { type: "closed"; error: Error; hasFailed: boolean };
+export type Notice = SessionEvent | { type: "closed"; error: Error; hasFailed: boolean };
 
 export type Listener = (update: Update) => void;
 
 interface Call {
-  request: unknown;
+  /** The ID by which the engine takes it back. */
+  ticket: number;
   /** The path of each operation. */
   paths: string[];
   deadline: number;
-  signal?: AbortSignal;
   resolve(response: Response): void;
   reject(error: unknown): void;
 }
@@ -46,8 +41,6 @@ export class Session {
   closed?: Error;
   /** The callbacks that run under a lock or another hold. */
   readonly working = new Set<Promise<unknown>>();
-  /** Receives the events of the application's watches. */
-  onWatch?: (event: RawEvent) => void;
   #engine: Engine;
   #start: number;
   #socket?: Socket;
@@ -60,7 +53,6 @@ export class Session {
   #hasConnected = false;
   #lastId = 0;
   #calls = new Map<number, Call>();
-  #backlog = new Set<Call>();
   #recipes = new Map<number, Listener>();
   #listeners = new Set<(notice: Notice) => void>();
   #batches: Report[][] = [];
@@ -102,43 +94,30 @@ export class Session {
     return () => this.#listeners.delete(listener);
   }
 
-  call(
-    request: unknown,
-    paths: string[],
-    signal?: AbortSignal,
-    isUrgent = false,
-  ): Promise<Response> {
+  /** The engine sends calls in order, as earlier ones are answered. */
+  call(request: unknown, paths: string[], signal?: AbortSignal): Promise<Response> {
+    let id = 0;
     const reply = new Promise<Response>((resolve, reject) => {
       if (this.closed) throw this.closed;
-      const call = {
-        request,
-        paths,
-        signal,
-        resolve,
-        reject,
-        deadline: this.#now() + this.requestTimeout,
-      };
-      if (isUrgent || (this.#calls.size < IN_FLIGHT && this.#backlog.size === 0)) this.#send(call);
-      else this.#backlog.add(call);
+      signal?.throwIfAborted();
+      id = this.#send(request, { paths, resolve, reject }, this.requestTimeout);
     });
-    return abortable(traced(reply), signal);
+    if (!signal) return traced(reply);
+    return abortable(traced(reply), signal).finally(() => this.#withdraw(id));
   }
 
-  /** Skips the backlog, as recipes do, so that it stays in order with their requests. */
-  callNow(request: unknown, path: string): Promise<Response> {
-    return this.call(request, [path], undefined, true);
+  #send(request: unknown, call: Omit<Call, "ticket" | "deadline">, limit: number): number {
+    const id = ++this.#lastId;
+    const deadline = this.#now() + limit;
+    if (this.#isFreed) call.reject(this.closed);
+    this.run((engine) => this.#calls.set(id, { ...call, deadline, ticket: engine.call(id, request) }));
+    return id;
   }
 
-  #send(call: Call): void {
-    try {
-      call.signal?.throwIfAborted();
-      this.run((engine) => {
-        engine.call(++this.#lastId, call.request);
-        this.#calls.set(this.#lastId, call);
-      });
-    } catch (error) {
-      call.reject(error);
-    }
+  /** Stops waiting for a call. Returns whether it was still unsent, which it then stays. */
+  #withdraw(id: number): boolean {
+    const call = this.#calls.get(id);
+    return !!call && this.#calls.delete(id) && this.#engine.withdraw(call.ticket);
   }
 
   /** Ends a stream with the client: normally after `close()`, and otherwise with the reason. */
@@ -174,8 +153,6 @@ export class Session {
     if (this.closed) return;
     this.closed = error;
     this.#notify({ type: "closed", error, hasFailed });
-    for (const call of this.#backlog) call.reject(error);
-    this.#backlog.clear();
   }
 
   /** Closes the session once all holders have stopped, or leaves it to expire after `limit`. */
@@ -191,7 +168,7 @@ export class Session {
         done();
       };
       void Promise.allSettled(this.working).then(() =>
-        this.#send({ request: "Close", paths: [], deadline: Infinity, resolve: end, reject: end }),
+        this.#send("Close", { paths: [], resolve: end, reject: end }, Infinity),
       );
     });
     if (this.#isFreed) return;
@@ -199,9 +176,9 @@ export class Session {
     this.id = 0n;
     this.#hangUp();
     this.#timer?.cancel();
+    for (const [id, call] of this.#calls)
+      call.reject(this.#withdraw(id) ? this.closed : new OutcomeUnknownError(`no reply: ${why}`));
     this.#engine.free();
-    for (const call of this.#calls.values())
-      call.reject(new OutcomeUnknownError(`no reply: ${why}`));
     for (const listener of this.#recipes.values()) listener({ type: "ended" });
   }
 
@@ -215,11 +192,6 @@ export class Session {
     for (const batch of this.#batches) {
       for (const report of batch) this.#carryOut(report);
       this.#compareCertainty(now);
-      for (const call of this.#backlog) {
-        if (this.#calls.size >= IN_FLIGHT) break;
-        this.#backlog.delete(call);
-        this.#send(call);
-      }
     }
     this.#batches.length = 0;
     const at = Math.min(this.#engine.deadline(), now + LONGEST_WAIT);
@@ -235,11 +207,14 @@ export class Session {
   wake(): void {
     this.#stopTimer();
     const now = this.#now();
-    for (const call of [...this.#calls.values(), ...this.#backlog]) {
-      if (call.deadline > now) continue;
-      call.deadline = Infinity;
-      this.#backlog.delete(call);
-      call.reject(new OutcomeUnknownError(`no reply within ${this.requestTimeout} ms`));
+    for (const [id, call] of this.#calls) {
+      if (call.deadline > now) break;
+      const within = `within ${this.requestTimeout} ms`;
+      call.reject(
+        this.#withdraw(id)
+          ? new ConnectionError("NOT_SENT", `the request could not be sent ${within}`)
+          : new OutcomeUnknownError(`no reply ${within}`),
+      );
     }
     this.run((engine) => engine.wake());
   }
@@ -299,13 +274,9 @@ export class Session {
           this.#cause ?? (report.reason ? `the server hung up (${report.reason})` : "no answer");
         return this.#notify({ type: "disconnected", server: this.#server, reason });
       }
-      case "watch":
-        return this.onWatch?.(report.event);
       case "expired":
         this.id = 0n;
         return this.#notify({ type: "expired" });
-      default:
-        return this.#notify(report);
     }
   }
 

@@ -144,6 +144,8 @@ export interface WaitOptions extends HoldOptions {
 export interface LockOptions extends WaitOptions {
   /** Excludes only holders that are not shared. */
   shared?: boolean;
+  /** Makes the lock a semaphore with this many holders at most, from 1 to 1,000. */
+  limit?: number;
   /** Lets the servers delete the path once it is unused. Not for locks that kazoo shares. */
   temporary?: boolean;
 }
@@ -183,6 +185,23 @@ export interface Member extends Value {
   readonly name: string;
   /** The zxid at which it joined. */
   readonly token: bigint;
+}
+
+/** A copy of a subtree. It always converges, but may skip intermediate values. */
+export interface TreeCache {
+  /** All znodes, by path. Reading this throws if the cache has failed, or its signal has aborted. */
+  readonly znodes: ReadonlyMap<string, Znode>;
+  /** Reports exactly the changes to `znodes` from now on. */
+  changes(): Subscription<TreeChange>;
+  close(): void;
+}
+
+/** A parent is added before its children, and removed after them. */
+export interface TreeChange {
+  type: "added" | "changed" | "removed";
+  path: string;
+  /** After a removal, its last known state. */
+  znode: Znode;
 }
 
 export interface Config {

@@ -77,10 +77,14 @@ export class Stream<T> implements Subscription<T> {
     for (const call of [...this.#cleanups.splice(0), ...this.#readers.splice(0)]) call();
   }
 
+  throwIfFailed(): void {
+    if (this.#error) throw this.#error.reason;
+  }
+
   async next(): Promise<IteratorResult<T, undefined>> {
     while (this.#isOpen && this.size === 0)
       await new Promise<void>((wake) => this.#readers.push(wake));
-    if (this.#error) throw this.#error.reason;
+    this.throwIfFailed();
     if (!this.#isOpen) return { done: true, value: undefined };
     const value = this.#values.get(this.#read) as T;
     this.#values.delete(this.#read++);

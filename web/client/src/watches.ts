@@ -1,102 +1,99 @@
-// Persistent watches. A connection has one of each kind on a path, so subscriptions share them.
+// Follows znodes: as events of a persistent watch, or as a copy of a subtree.
 
-import { OtterkeeperError } from "./errors.js";
-import { EVENTS, type RawEvent } from "./messages.js";
-import { type Session, requirePath } from "./session.js";
-import type { WatchEvent } from "./types.js";
-import { Stream, abortable } from "./waiting.js";
+import { traced } from "./errors.js";
+import { Bytes, EVENTS, toError, toStat } from "./messages.js";
+import type { Listener, Session } from "./session.js";
+import type { TreeCache, TreeChange, WatchEvent, Znode } from "./types.js";
+import { Stream } from "./waiting.js";
 
 /** Beyond this many unread events, an overflow replaces them. */
 const UNREAD = 100_000;
-/** The pause before a throttled attempt to restore a watch is repeated. */
-const THROTTLED_PAUSE = 250;
 
-type Mode = "Persistent" | "Recursive";
-
-export class Watches {
-  #users = new Map<string, number>();
-  /** The subscriptions, by the mode and the path of their watch. */
-  #receivers = new Map<string, Set<(event: RawEvent) => void>>();
-
-  constructor(readonly session: Session) {
-    session.onWatch = (event) => this.#route(event);
-  }
-
-  #route(event: RawEvent): void {
-    // Before an overflow, the server guesses some events, which may have been delivered already.
-    if (event.zxid === 0n) return;
-    const deliver = (mode: Mode, path: string): void =>
-      this.#receivers.get(mode + path)?.forEach((receive) => receive(event));
-    deliver("Persistent", event.path);
-    if (event.kind === "NodeChildrenChanged") return;
-    for (let path = event.path; path.length > 1; path = path.slice(0, path.lastIndexOf("/")))
-      deliver("Recursive", path);
-    deliver("Recursive", "/");
-  }
-
-  /** Returns a function that ends the subscription. */
-  #subscribe(key: string, receive: (event: RawEvent) => void): () => void {
-    const receivers = this.#receivers.get(key) ?? new Set();
-    this.#receivers.set(key, receivers.add(receive));
-    return () => receivers.delete(receive) && receivers.size === 0 && this.#receivers.delete(key);
-  }
-
-  /** Counts a user of a watch. The returned function removes the watch after its last user. */
-  retain(path: string, mode: Mode): () => void {
-    const key = mode + path;
-    this.#users.set(key, (this.#users.get(key) ?? 0) + 1);
-    return () => {
-      const left = this.#users.get(key)! - 1;
-      this.#users.set(key, left);
-      if (left > 0) return;
-      this.#users.delete(key);
-      // The watch may have ended with its session.
-      this.session.callNow({ RemoveWatches: { path, kind: mode } }, path).catch(() => {});
-    };
-  }
-
-  async open(path: string, mode: Mode, signal?: AbortSignal): Promise<Stream<WatchEvent>> {
-    requirePath(path);
-    const stream = new Stream<WatchEvent>(signal);
-    const overflow = { type: "overflow", path } as const;
-    const add = (): Promise<unknown> =>
-      abortable(this.session.callNow({ AddWatch: { path, mode } }, path), signal);
-    let isLost = false;
-    let isOpen = true;
-    const restore = (): void => {
-      isLost = false;
-      // The overflow comes once the watch is back, so that reading again leaves no gap.
-      add().then(
-        () => stream.push(overflow),
-        (error) => {
-          const code = error instanceof OtterkeeperError && error.code;
-          if (code === "OUTCOME_UNKNOWN" && isOpen) restore();
-          else if (code === "THROTTLED_OP")
-            this.session.runtime.after(THROTTLED_PAUSE, () => isOpen && restore());
-          else if (code !== "SESSION_EXPIRED") stream.fail(error);
-        },
+/** Runs a recipe until `stream` ends. Resolves after the recipe's first update. */
+async function start<T>(
+  session: Session,
+  path: string,
+  spec: unknown,
+  stream: Stream<T>,
+  listener: Listener,
+): Promise<void> {
+  let hasStarted = false;
+  try {
+    await new Promise<void>((resolve) => {
+      session.bind(stream);
+      stream.onEnd(resolve);
+      stream.onEnd(
+        session.start(path, spec, (update) => {
+          if (update.type === "failed") return stream.fail(toError(update.error, path));
+          if (update.type === "ended") return;
+          listener(update);
+          hasStarted = true;
+          resolve();
+        }),
       );
-    };
-    this.session.bind(stream);
-    stream.onEnd(() => (isOpen = false));
-    stream.onEnd(
-      this.#subscribe(mode + path, ({ kind, ...event }) => {
-        if (stream.size < UNREAD) stream.push({ type: EVENTS[kind], ...event });
-        else stream.replace(overflow);
-      }),
-    );
-    stream.onEnd(
-      this.session.listen((notice) => {
-        if (notice.type === "expired") isLost = true;
-        else if (notice.type === "connected" && isLost) restore();
-        else if (notice.type === "missed" && notice.path === path) restore();
-      }),
-    );
-    stream.onEnd(this.retain(path, mode));
-    await add().catch((error) => {
-      stream.close();
-      throw error;
     });
-    return stream;
+  } catch (error) {
+    stream.fail(error);
   }
+  if (hasStarted) return;
+  await traced(stream.next());
+  throw session.closed;
+}
+
+export async function watch(
+  session: Session,
+  path: string,
+  isRecursive: boolean,
+  signal?: AbortSignal,
+): Promise<Stream<WatchEvent>> {
+  const stream = new Stream<WatchEvent>(signal);
+  const overflow = { type: "overflow", path } as const;
+  const spec = { Watch: isRecursive ? "Recursive" : "Persistent" };
+  await start(session, path, spec, stream, (update) => {
+    if (stream.size >= UNREAD) stream.replace(overflow);
+    else if (update.type === "overflow") stream.push(overflow);
+    else if (update.type === "watch") {
+      const { kind, ...event } = update.event;
+      stream.push({ type: EVENTS[kind], ...event });
+    }
+  });
+  return stream;
+}
+
+export async function cache(session: Session, root: string, signal?: AbortSignal): Promise<TreeCache> {
+  // It has no values, and only stands for the time during which the cache is kept up to date.
+  const running = new Stream<never>(signal);
+  const znodes = new Map<string, Znode>();
+  const readers = new Set<Stream<TreeChange>>();
+  const report = (change: TreeChange): void => readers.forEach((reader) => reader.push(change));
+  await start(session, root, "Cache", running, (update) => {
+    if (update.type === "removed") {
+      const { path } = update;
+      report({ type: "removed", path, znode: znodes.get(path)! });
+      znodes.delete(path);
+    } else if (update.type === "znodes") {
+      for (const [path, data, stat] of update.znodes) {
+        const znode = Object.assign(new Bytes(data), { stat: toStat(stat) });
+        report({ type: znodes.has(path) ? "changed" : "added", path, znode });
+        znodes.set(path, znode);
+      }
+    }
+  });
+  return {
+    get znodes() {
+      running.throwIfFailed();
+      return znodes;
+    },
+    changes() {
+      const reader = new Stream<TreeChange>();
+      readers.add(reader);
+      reader.onEnd(() => readers.delete(reader));
+      running.next().then(
+        () => reader.close(),
+        (error) => reader.fail(error),
+      );
+      return reader;
+    },
+    close: () => running.close(),
+  };
 }

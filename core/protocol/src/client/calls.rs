@@ -2,19 +2,44 @@
 //! broken connection.
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::persistent::kind_of;
 use super::slow_replies::EARLY_PING;
 use super::{Client, Event, Outcome, Output, Pending, Purpose, Waiting};
 use crate::base::time::Time;
 use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, most_reply_bytes};
-use crate::request::{Change, Error, Once, Read, Reply, Request, Response};
+use crate::request::{Change, Error, Once, Read, Reply, Request, Response, WatchMode};
+
+/// The most requests without a reply.
+const IN_FLIGHT: usize = 1_000;
 
 impl Client {
     /// Like `Input::Call`, but the call is repeated while servers throttle it. Its outcome may
-    /// therefore follow those of later calls.
+    /// therefore follow those of later calls. A recipe has no clock, so its `Ping` is sent only
+    /// after a pause of up to a second.
     pub fn call_for_recipe(&mut self, now: Time, id: u64, request: Request, out: &mut Vec<Output>) {
         self.call(now, id, request, true, out);
+    }
+
+    /// Takes back a call that was never sent. If this returns true, the call gets no outcome.
+    pub fn withdraw(&mut self, id: u64) -> bool {
+        let mut waiting = self.waiting.iter();
+        let position = waiting.position(|call| call.id == id && !call.was_sent);
+        position.is_some_and(|position| self.waiting.remove(position).is_some())
+    }
+
+    /// The last recipe has let go of a persistent watch. Unless the application uses that too,
+    /// returns the request that removes it, for [`Client::call_for_recipe`].
+    pub fn release_watch(&mut self, path: String, mode: WatchMode) -> Option<Request> {
+        for call in self.waiting.iter().filter(|call| !call.is_retried) {
+            if matches!(&call.request, Request::AddWatch { path: other, .. } if *other == path) {
+                self.persistent.sent(&call.request, false);
+            }
+        }
+        let (is_unused, kind) = (self.persistent.release(&path, mode), kind_of(mode));
+        is_unused.then_some(Request::RemoveWatches { path, kind })
     }
 
     pub(super) fn call(
@@ -25,12 +50,7 @@ impl Client {
         is_for_recipe: bool,
         out: &mut Vec<Output>,
     ) {
-        let (calls, watches) = (self.config.calls, self.config.watches as usize);
-        // Counting visits every request in flight.
-        let full = calls != u32::MAX && calls as usize <= self.calls()
-            || leaves_watch(&request) && watches <= self.watches.count();
-        let never = full || self.is_gone() || self.ended.is_some();
-        if never || matches!(request, Request::Connect(_)) {
+        if self.is_gone() || self.ended.is_some() || matches!(request, Request::Connect(_)) {
             let outcome = Outcome::Unsent;
             self.tell(Event::Done { id, outcome }, out);
         } else if request.has_extension() {
@@ -44,20 +64,28 @@ impl Client {
             if let Request::AddWatch { path, .. } = &request {
                 self.cancel_removal(path);
             }
-            self.waiting.push_back(Waiting {
+            if !is_for_recipe {
+                self.persistent.called(&request);
+            }
+            let call = Waiting {
                 id,
                 request,
                 number: None,
                 was_sent: false,
                 is_retried: is_for_recipe,
-            });
+            };
+            if is_for_recipe && call.request == Request::Ping {
+                return self.pause(now, call);
+            }
+            self.waiting.push_back(call);
             self.send_waiting(now, out);
         }
     }
 
-    /// Sends the waiting calls in order, up to the first write that has to wait for a reply.
+    /// Sends the waiting calls in order, up to the first one that has to wait for a reply.
     pub(super) fn send_waiting(&mut self, now: Time, out: &mut Vec<Output>) {
         while self.is_attached()
+            && self.pending.len() < IN_FLIGHT
             && self
                 .waiting
                 .front()
@@ -65,7 +93,7 @@ impl Client {
             && let Some(next) = self.waiting.pop_front()
         {
             let purpose = Purpose::Call(next.id);
-            self.watches.sent(&next.request, next.is_retried);
+            self.persistent.sent(&next.request, next.is_retried);
             match next.number {
                 None => self.send(now, next.request, purpose, out),
                 number => self.send_as(now, next.request, number, true, purpose, out),
@@ -136,11 +164,12 @@ impl Client {
             is_retried: false,
             sent: now,
         });
-        // Numbers rise along `pending`, so all numbers before its first one have been answered.
-        let mut numbers = self.pending.iter().filter_map(|pending| pending.number);
-        let answered = numbers.next().map_or(0, |first| first - 1);
         let request = match number {
-            Some(number) => once(number, answered, request),
+            Some(number) => {
+                // Numbers rise along `pending`, so all before its first one have been answered.
+                let first = self.pending.iter().find_map(|pending| pending.number);
+                once(number, first.map_or(0, |first| first - 1), request)
+            }
             None => request,
         };
         out.push(Output::Send {
@@ -176,19 +205,10 @@ impl Client {
             self.reported_zxid = self.reported_zxid.max(reply.zxid);
         }
         match pending.purpose {
-            Purpose::RearmPersistent => {
-                if reply.result == Ok(Response::WatchesSet { complete: true }) {
-                    return;
-                }
-                let Request::SetWatches(had) = pending.request else {
-                    return;
-                };
-                if reply.result.is_err() {
-                    self.watches.ended(&had);
-                }
-                for path in had.persistent.into_iter().chain(had.recursive) {
-                    self.tell(Event::Missed { path }, out);
-                }
+            // The next connection restores the watches.
+            Purpose::RearmPersistent | Purpose::Resume if is_detached => {}
+            Purpose::RearmPersistent | Purpose::Resume => {
+                self.restored(pending.request, &reply, out);
             }
             Purpose::Rearm(key) => {
                 if let Some(event) = self.watches.rearmed(key, &reply) {
@@ -196,8 +216,7 @@ impl Client {
                 }
             }
             Purpose::Call(id) if pending.is_repeated_after(&reply) => {
-                self.postpone(now, id, pending);
-                self.send_waiting(now, out);
+                self.postpone(now, id, pending)
             }
             Purpose::Call(id) => {
                 let closed = reply.result == Ok(Response::Closed);
@@ -206,9 +225,18 @@ impl Client {
                 {
                     self.tell(Event::Watch(missed), out);
                 }
-                match reply.result {
-                    Ok(_) => self.watches.answered(&pending.request),
-                    Err(_) => self.watches.registration_failed(&pending.request),
+                match (&pending.request, &reply.result) {
+                    (request, Err(_)) => self.persistent.registration_failed(request),
+                    (request @ Request::AddWatch { path, mode, .. }, _) => {
+                        // The reply to an earlier removal may have deleted it meanwhile.
+                        self.persistent.sent(request, pending.is_retried);
+                        self.watch_added(path, *mode, out);
+                    }
+                    (Request::RemoveWatches { path, kind }, _) => {
+                        self.watches.removed(path, *kind);
+                        self.persistent.removed(path, *kind);
+                    }
+                    _ => {}
                 }
                 if reply.result == Ok(Response::Authenticated)
                     && !self.proofs.contains(&pending.request)
@@ -229,9 +257,40 @@ impl Client {
                 if closed {
                     self.closed(out);
                 }
-                self.send_waiting(now, out);
             }
             Purpose::Attach | Purpose::Ping | Purpose::Proof => {}
+        }
+        self.send_waiting(now, out);
+    }
+
+    /// Handles the reply to a request that restores persistent watches.
+    fn restored(&mut self, request: Request, reply: &Reply, out: &mut Vec<Output>) {
+        match (request, &reply.result) {
+            (Request::AddWatch { path, mode, .. }, Ok(_)) => self.watch_added(&path, mode, out),
+            (Request::AddWatch { path, mode, .. }, Err(_)) => {
+                self.persistent.interrupt(&path, mode);
+            }
+            (_, Ok(Response::WatchesSet { complete: true })) => {}
+            (Request::SetWatches(had), result) => {
+                for (mode, paths) in [
+                    (WatchMode::Persistent, had.persistent),
+                    (WatchMode::Recursive, had.recursive),
+                ] {
+                    for path in paths {
+                        if result.is_err() {
+                            self.persistent.interrupt(&path, mode);
+                        }
+                        self.tell(Event::Missed { path }, out);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn watch_added(&mut self, path: &str, mode: WatchMode, out: &mut Vec<Output>) {
+        if self.persistent.added(path, mode) {
+            self.tell(Event::Missed { path: path.into() }, out);
         }
     }
 
@@ -242,7 +301,7 @@ impl Client {
             let Purpose::Call(id) = pending.purpose else {
                 continue;
             };
-            self.watches.registration_failed(&pending.request);
+            self.persistent.registration_failed(&pending.request);
             let is_final = matches!(pending.request, Request::Close | Request::Reconfig(_));
             if is_final || !self.config.repeat {
                 let outcome = Outcome::Unknown;
@@ -300,8 +359,4 @@ fn watched(request: &Request) -> Option<&Read> {
         Request::Read(read) | Request::Latest(read) if read.watch => Some(read),
         _ => None,
     }
-}
-
-fn leaves_watch(request: &Request) -> bool {
-    watched(request).is_some() || matches!(request, Request::AddWatch { .. })
 }

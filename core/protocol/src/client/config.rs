@@ -21,10 +21,6 @@ pub struct ClientConfig {
     pub pause: Span,
     /// The maximum backoff between connection attempts.
     pub pause_max: Span,
-    /// The maximum number of outstanding calls. Further calls are rejected.
-    pub calls: u32,
-    /// The maximum number of registered watches. Calls that could exceed it are rejected.
-    pub watches: u32,
     /// The maximum number of credentials that the client stores to reauthenticate on each new connection.
     pub proofs: u32,
     /// Whether to accept a server that has no leader. Such a server serves possibly stale reads from its local
@@ -56,8 +52,6 @@ impl ClientConfig {
             attach_limit: Span::from_ms(3_000),
             pause: Span::from_ms(100),
             pause_max: Span::from_ms(1_000),
-            calls: 1_000,
-            watches: 100_000,
             proofs: 16,
             read_only: false,
             repeat: true,

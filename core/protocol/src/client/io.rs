@@ -76,7 +76,7 @@ pub enum Output {
     Event(Event),
 }
 
-/// An event that the client reports to the application.
+/// An event that the client reports to its driver, and that recipes consume.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
     /// The client is connecting to a server.
@@ -109,7 +109,8 @@ pub enum Event {
         /// The session.
         session: SessionId,
     },
-    /// The session has expired, and its ephemeral znodes and watches are gone. The next `Connected` names a new session.
+    /// The session has expired, and its ephemeral znodes and one-shot watches are gone. The next
+    /// `Connected` names a new session.
     Expired {
         /// The expired session.
         session: SessionId,
@@ -128,8 +129,9 @@ pub enum Event {
     },
     /// A watch fired, or the client detected a change that a watch missed while disconnected.
     Watch(WatchEvent),
-    /// A persistent watch may have missed changes, because the server's history does not go back far enough. Reread the
-    /// znodes.
+    /// A persistent watch may have missed changes, so reread the znodes. Either the server's history
+    /// does not go back far enough, or the server has refused to restore the watch. The client then
+    /// retries every second, and reports this once more when it has succeeded.
     Missed {
         /// The path of the watch.
         path: String,
@@ -143,6 +145,6 @@ pub enum Outcome {
     Answered(Reply),
     /// The connection or the session ended before the reply. The request may have been executed.
     Unknown,
-    /// The request was not sent, because the session ended first or a client-side limit was reached.
+    /// The request was not sent, because the session ended first.
     Unsent,
 }

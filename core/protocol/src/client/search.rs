@@ -57,10 +57,10 @@ impl Client {
         self.pinged + Span(self.timeout.0 / 4)
     }
 
-    /// When the client retries the one-shot watches that the server refused to restore. Dropping
-    /// them would leave their callers waiting forever.
+    /// When the client retries the watches that the server refused to restore. Dropping them would
+    /// leave their callers waiting forever.
     pub(super) fn retries_watches(&self) -> Time {
-        if self.watches.has_refused() {
+        if self.watches.has_refused() || self.persistent.has_due() {
             self.rearmed + REARM_PAUSE
         } else {
             Time::NEVER
@@ -71,6 +71,9 @@ impl Client {
         self.rearmed = now;
         for key in keys {
             self.send(now, key.read(), Purpose::Rearm(key), out);
+        }
+        for request in self.persistent.take_due() {
+            self.send(now, request, Purpose::Resume, out);
         }
     }
 
@@ -176,7 +179,7 @@ impl Client {
                 for proof in self.proofs.clone() {
                     self.send(now, proof, Purpose::Proof, out);
                 }
-                let persistent = self.watches.register_again(self.reported_zxid);
+                let persistent = self.persistent.restore(self.reported_zxid);
                 self.rearming = persistent.len();
                 self.in_parts = 1 < self.rearming;
                 for had in persistent {
@@ -233,11 +236,7 @@ impl Client {
         self.timeout = Span(0);
         self.is_unsure = false;
         self.is_read_only = false;
-        if self.keeps_watches {
-            self.watches.drop_one_shot();
-        } else {
-            self.watches = Watches::default();
-        }
+        self.watches = Watches::default();
         core::mem::take(&mut self.session)
     }
 }

@@ -2,6 +2,7 @@
 //! each call.
 
 mod data_loss;
+mod lasting_watches;
 mod slow_replies;
 mod throttled;
 mod window;
@@ -686,29 +687,6 @@ fn authentications_are_repeated_on_each_connection() {
         [auth, once(1, 0, delete())],
         "before anything that needs it"
     );
-}
-
-#[test]
-fn calls_beyond_the_limit_are_refused() {
-    let config = ClientConfig {
-        calls: 2,
-        watches: 1,
-        ..ClientConfig::new(1)
-    };
-    let mut bench = Bench::new(config);
-    bench.wake();
-    bench.attach(SessionId(5));
-    bench.call(1, read(ReadKind::Exists, "/a", true));
-    let (tag, _) = bench.sent().pop().expect("it was sent");
-    bench.answer(tag, 11, Ok(Response::Stat(stat(3, 3))));
-    bench.out.clear();
-    bench.call(2, read(ReadKind::Exists, "/b", true));
-    assert_eq!(bench.events(), vec![done(2, Outcome::Unsent)]);
-    for id in 3..6 {
-        bench.call(id, Request::Ping);
-    }
-    assert_eq!(bench.sent().len(), 2);
-    assert_eq!(bench.events(), vec![done(5, Outcome::Unsent)]);
 }
 
 /// Registers a one-shot watch with a read that returns `shown`, breaks the connection, and returns `later` when the client

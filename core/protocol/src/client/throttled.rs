@@ -48,7 +48,19 @@ impl Pending {
 impl Client {
     /// Keeps a refused call until the pause is over.
     pub(super) fn postpone(&mut self, now: Time, id: u64, refused: Pending) {
-        self.watches.registration_failed(&refused.request);
+        self.persistent.registration_failed(&refused.request);
+        let call = Waiting {
+            id,
+            request: refused.request,
+            number: None,
+            was_sent: refused.again,
+            is_retried: true,
+        };
+        self.pause(now, call);
+    }
+
+    /// Keeps a call until the pause is over, and starts one if necessary.
+    pub(super) fn pause(&mut self, now: Time, call: Waiting) {
         let throttled = &mut self.throttled;
         if throttled.calls.is_empty() {
             let is_recurring = now < throttled.until + LONGEST_PAUSE;
@@ -61,13 +73,7 @@ impl Client {
             let pause = self.rng.between(throttled.pause.0 / 2, throttled.pause.0);
             throttled.until = now + Span(pause);
         }
-        throttled.calls.push(Waiting {
-            id,
-            request: refused.request,
-            number: None,
-            was_sent: refused.again,
-            is_retried: true,
-        });
+        throttled.calls.push(call);
     }
 
     /// Queues the postponed calls again, as new ones.

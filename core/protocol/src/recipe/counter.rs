@@ -3,6 +3,13 @@
 //! The value is stored in one znode as a decimal string; empty data counts as zero. Additions are applied one at a
 //! time, each as a compare-and-set on the znode's version.
 //!
+//! Clients that collide queue up in a [`Lock`] on the counter's znode, so nobody starves. Others
+//! wait behind a counter that is not driven, and behind a dead client until its session ends. A
+//! client that may not create children there only repeats its compare-and-set.
+//!
+//! For unique, increasing IDs, set a znode without a version and take the `mzxid` of the reply.
+//! That is one write, and never waits.
+//!
 //! If the reply to an addition is lost, the recipe rereads the znode. If the version is unchanged, it retries the
 //! addition. Otherwise any client could have made the change, and the outcome is unknown. If every increment matters,
 //! use sequential znodes instead.
@@ -15,6 +22,7 @@ use core::mem;
 use bytes::Bytes;
 
 use super::ensure::{Ensure, Ensured};
+use super::lock::{Kind, Lock, LockEvent};
 use super::requests::{Answer, answer, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::SessionId;
@@ -48,6 +56,8 @@ enum State {
     Setting(i64, i32),
     /// The reply to that write was lost, and the znode is being read again.
     Checking(i32),
+    /// The lock is being acquired or released.
+    Queueing,
     Stopped,
 }
 
@@ -56,6 +66,10 @@ enum State {
 pub struct Counter {
     path: String,
     additions: VecDeque<i64>,
+    /// It only makes the order fair. The znode's version keeps the sum right.
+    turn: Lock,
+    /// Whether the current addition has asked for the lock.
+    has_queued: bool,
     state: State,
 }
 
@@ -66,6 +80,8 @@ impl Counter {
         Self {
             path: path.into(),
             additions: VecDeque::new(),
+            turn: Lock::new(path, Kind::Exclusive, 0, Bytes::new()),
+            has_queued: false,
             state: State::Idle,
         }
     }
@@ -89,8 +105,34 @@ impl Counter {
 
     fn end(&mut self, event: CounterEvent, out: &mut Out<CounterEvent>) {
         self.additions.pop_front();
+        self.has_queued = false;
         out.emit(event);
-        self.read(out);
+        if self.turn.is_idle() {
+            self.read(out);
+        } else {
+            self.state = State::Queueing;
+            self.drive_lock(Lock::release, out);
+        }
+    }
+
+    /// Waits for a turn, unless this addition has had one.
+    fn queue(&mut self, out: &mut Out<CounterEvent>) {
+        if mem::replace(&mut self.has_queued, true) {
+            return self.read(out);
+        }
+        self.state = State::Queueing;
+        self.drive_lock(Lock::acquire, out);
+    }
+
+    fn drive_lock(
+        &mut self,
+        act: impl FnOnce(&mut Lock, &mut Out<LockEvent>),
+        out: &mut Out<CounterEvent>,
+    ) {
+        out.nested(|inner| act(&mut self.turn, inner));
+        if self.state == State::Queueing && (self.turn.is_idle() || self.turn.token().is_some()) {
+            self.read(out);
+        }
     }
 
     fn set(&mut self, data: &Bytes, version: i32, out: &mut Out<CounterEvent>) {
@@ -124,11 +166,22 @@ impl Recipe for Counter {
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
-        Some(Vec::new())
+        self.turn.watched_paths()
+    }
+
+    fn identify(&mut self, unique: u128) {
+        self.turn = Lock::new(&self.path, Kind::Exclusive, unique, Bytes::new());
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<CounterEvent>) {
-        self.dispatch(event, out);
+        let is_outcome = matches!(event, Event::Done { .. });
+        let is_queueing = self.state == State::Queueing;
+        if is_queueing || !is_outcome {
+            self.drive_lock(|lock, out| lock.handle(event, out), out);
+        }
+        if !is_queueing {
+            self.dispatch(event, out);
+        }
     }
 }
 
@@ -153,6 +206,14 @@ impl Steps for Counter {
             // An addition that was not sent is made in the next session. This one was sent and may have been made.
             (State::Checking(_), Answer::Not) => self.end(CounterEvent::Unknown, out),
             (_, Answer::Not) => {}
+            // Others are waiting for their turn.
+            (State::Reading, Answer::Yes(Response::Data { stat, .. }))
+                if stat.num_children > 0
+                    && !self.has_queued
+                    && self.additions.front() != Some(&0) =>
+            {
+                self.queue(out);
+            }
             (State::Reading, Answer::Yes(Response::Data { data, stat })) => {
                 self.set(data.as_ref().unwrap_or(&Bytes::new()), stat.version, out);
             }
@@ -162,8 +223,10 @@ impl Steps for Counter {
             (State::Setting(value, _), Answer::Yes(_)) => {
                 self.end(CounterEvent::Added { value }, out)
             }
-            (State::Setting(..), Answer::No(Error::BadVersion | Error::NoNode))
-            | (State::Reading, Answer::Unknown) => self.read(out),
+            (State::Setting(..), Answer::No(Error::BadVersion)) => self.queue(out),
+            (State::Setting(..), Answer::No(Error::NoNode)) | (State::Reading, Answer::Unknown) => {
+                self.read(out)
+            }
             (State::Setting(_, version) | State::Checking(version), Answer::Unknown) => {
                 out.ask(read(ReadKind::Data, self.path.clone(), false));
                 self.state = State::Checking(version);

@@ -31,7 +31,7 @@ use self::names::{receipt, split, split_receipt};
 pub use self::retry::{Retry, RetryEvent};
 use self::workers::{Need, Worker, Workers};
 use super::ensure::Ensure;
-use super::requests::{delete, join};
+use super::requests::{add_watch, delete, join};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Span;
@@ -97,7 +97,7 @@ enum Step {
 }
 
 /// The consumer of one queue for one client. Its driver calls [`Dispatcher::flush`] after commands
-/// and events, and removes the queue's recursive watch when it drops the dispatcher.
+/// and events.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Dispatcher {
     path: String,
@@ -223,12 +223,7 @@ impl Dispatcher {
         if self.is_watching || self.workers.select(|it| it.verdict.is_none()).is_empty() {
             return None;
         }
-        let request = Request::AddWatch {
-            path: self.path.clone(),
-            mode: WatchMode::Recursive,
-            since: None,
-        };
-        Some((request, Step::Watching))
+        Some((add_watch(&self.path, WatchMode::Recursive), Step::Watching))
     }
 
     /// Reads new or doubtful claims, together with their entries.
@@ -345,7 +340,7 @@ impl Recipe for Dispatcher {
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
-        Some([self.entries.clone(), self.taken.clone()].into())
+        Some([self.path.clone()].into())
     }
 
     fn handle(&mut self, event: &Event, out: &mut Events) {

@@ -6,11 +6,12 @@ use core::mem;
 
 use super::group::GroupMember;
 use super::lock::first_contender;
-use super::requests::{Answer, answer, join};
+use super::requests::{Answer, answer, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
-use crate::request::{Error, Read, ReadKind, Request, Response, WatchEvent};
+use crate::request::{Error, EventKind, Read, ReadKind, Request, Response, WatchEvent};
+use crate::service::path;
 
 /// The leader's znode, if there is a leader.
 pub type LeaderEvent = Result<Option<GroupMember>, Error>;
@@ -115,8 +116,7 @@ impl Steps for LeaderWatcher {
                 let Some(name) = first_contender(names) else {
                     return self.report(None, out);
                 };
-                let read = Read::new(ReadKind::Data, join(&self.path, name));
-                out.ask(Request::Read(read));
+                out.ask(read(ReadKind::Data, join(&self.path, name), self.follows));
                 self.state = State::Reading(name.clone());
             }
             (State::Listing, Answer::No(Error::NoNode)) => {
@@ -125,7 +125,7 @@ impl Steps for LeaderWatcher {
             }
             (State::Probing, Answer::No(Error::NoNode)) => self.report(None, out),
             (State::Reading(name), Answer::Yes(Response::Data { data, stat })) => {
-                let (data, token) = (data.clone().unwrap_or_default(), stat.czxid);
+                let (data, token) = (data.clone().unwrap_or_default(), stat.czxid.0);
                 self.report(Some(GroupMember { name, data, token }), out);
             }
             (_, Answer::Yes(_) | Answer::Unknown | Answer::No(Error::NoNode)) => self.start(out),
@@ -134,7 +134,8 @@ impl Steps for LeaderWatcher {
     }
 
     fn fired(&mut self, event: &WatchEvent, out: &mut Out<LeaderEvent>) {
-        if event.path == self.path {
+        let is_new_data = event.kind == EventKind::NodeDataChanged;
+        if event.path == self.path || is_new_data && path::parent(&event.path) == self.path {
             self.changed(out);
         }
     }

@@ -4,14 +4,20 @@
 //! digits, `__lock__` or `__rlock__`, and the sequence number. The contender with the lowest number holds the lock, and
 //! each of the others watches the nearest predecessor that blocks it.
 //!
+//! A lock with a [limit](Lock::limit) is a semaphore. Its contenders have `__limit` and that number
+//! before `__lock__`, so other libraries see ordinary contenders. One holds the lock while fewer
+//! precede it than the smallest limit among itself and them.
+//!
 //! A distributed lock alone does not guarantee mutual exclusion: the holder may be paused, lose its session without
 //! noticing, and then write while another client holds the lock. Each holder therefore gets a *fencing token*, the zxid
 //! that created its znode. Later holders get higher tokens, so a resource can protect itself by rejecting any token
 //! lower than the highest it has seen (see [`Fence`](super::fence::Fence)).
 
+use alloc::collections::{BTreeSet, BinaryHeap};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 use core::mem;
 
 use bytes::Bytes;
@@ -28,6 +34,10 @@ use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEven
 /// waits for lower numbers of all kinds. Curator's waits only for its own kind, whatever name another contender has, so
 /// it does not wait for this one.
 const FOREIGN: &str = "-lock-";
+/// What precedes the limit in the name of a semaphore's contender.
+const LIMIT: &str = "__limit";
+/// The highest limit. A contender that waits watches as many znodes as its limit.
+pub const MOST_HOLDERS: u32 = 1_000;
 
 /// The kind of lock, which determines which earlier contenders it waits for.
 ///
@@ -103,9 +113,9 @@ enum State {
     Examining(Vec<String>),
     /// The contenders are being listed to find the nearest lower number.
     Listing(OwnZnode),
-    /// The znode at this path comes first; it is being looked for and watched.
-    Looking(OwnZnode, String),
-    Waiting(OwnZnode, String),
+    /// The contenders at these paths are in the way, and the last is being looked for and watched.
+    Looking(OwnZnode, Vec<String>),
+    Waiting(OwnZnode),
     Held(OwnZnode),
     Deleting(String),
     /// The session is ending. The recipe continues in the next one.
@@ -118,8 +128,12 @@ pub struct Lock {
     path: String,
     kind: Kind,
     data: Bytes,
-    /// The znode's name without the sequence number.
-    prefix: String,
+    unique: u128,
+    limit: u32,
+    /// The paths of the contenders in the way that it watches.
+    watched: BTreeSet<String>,
+    /// Whether one of those has changed since the last list.
+    is_stale: bool,
     session: SessionId,
     wanted: bool,
     /// Whether the contender queues up behind others.
@@ -138,7 +152,10 @@ impl Lock {
             path: path.into(),
             kind,
             data,
-            prefix: format!("{unique:032x}{}", kind.mark()),
+            unique,
+            limit: 1,
+            watched: BTreeSet::new(),
+            is_stale: false,
             session: SessionId(0),
             wanted: false,
             waits: true,
@@ -157,6 +174,33 @@ impl Lock {
             CreateMode::Persistent
         };
         self
+    }
+
+    /// Sets how many contenders may hold the lock at once, from 1 to [`MOST_HOLDERS`]. They acquire
+    /// it in order of arrival. Only with a limit of 1 can a resource fence by the highest token.
+    #[must_use]
+    pub const fn limit(mut self, holders: u32) -> Self {
+        self.limit = holders;
+        self
+    }
+
+    /// Why [`Lock::acquire`] fails with `BadArguments`, if the options are the cause.
+    #[must_use]
+    pub const fn refusal(&self) -> Option<&'static str> {
+        match (self.limit, self.kind) {
+            (1, _) | (2..=MOST_HOLDERS, Kind::Exclusive | Kind::Write) => None,
+            (2..=MOST_HOLDERS, Kind::Read) => Some("a shared lock cannot have a limit"),
+            _ => Some("the limit of a lock must be from 1 to 1,000"),
+        }
+    }
+
+    /// The znode's name without the sequence number.
+    fn prefix(&self) -> String {
+        let (unique, mark) = (self.unique, self.kind.mark());
+        match self.limit {
+            1 => format!("{unique:032x}{mark}"),
+            limit => format!("{unique:032x}{LIMIT}{limit}{mark}"),
+        }
     }
 
     /// The path of the lock.
@@ -182,6 +226,9 @@ impl Lock {
 
     /// Starts acquiring the lock. Emits [`LockEvent::Acquired`] on success.
     pub fn acquire(&mut self, out: &mut Out<LockEvent>) {
+        if self.refusal().is_some() {
+            return out.emit(LockEvent::Failed(Error::BadArguments));
+        }
         (self.wanted, self.waits) = (true, true);
         if self.state == State::Idle {
             self.create(out);
@@ -203,7 +250,7 @@ impl Lock {
     pub fn release(&mut self, out: &mut Out<LockEvent>) {
         self.wanted = false;
         match mem::replace(&mut self.state, State::Idle) {
-            State::Held(place) | State::Waiting(place, _) => self.delete(place.name, out),
+            State::Held(place) | State::Waiting(place) => self.delete(place.name, out),
             State::Idle => {}
             // The znode is deleted after the next reply.
             other => self.state = other,
@@ -212,7 +259,8 @@ impl Lock {
 
     fn create(&mut self, out: &mut Out<LockEvent>) {
         self.state = State::Creating;
-        let path = join(&self.path, &self.prefix);
+        self.watched.clear();
+        let path = join(&self.path, &self.prefix());
         out.ask(create(
             path,
             self.data.clone(),
@@ -255,7 +303,7 @@ impl Lock {
         if self.wanted {
             // Without a watch, because later contenders do not matter.
             out.ask(read(ReadKind::Children, self.path.clone(), false));
-            self.state = State::Listing(place);
+            (self.state, self.is_stale) = (State::Listing(place), false);
         } else {
             self.delete(place.name, out);
         }
@@ -267,7 +315,7 @@ impl Lock {
         out.emit(event);
     }
 
-    /// Acquires the lock, or looks for the contender that comes first.
+    /// Acquires the lock, or watches the contenders that are in the way.
     fn listed(&mut self, place: OwnZnode, names: &[String], out: &mut Out<LockEvent>) {
         if !self.wanted {
             return self.delete(place.name, out);
@@ -277,32 +325,30 @@ impl Lock {
             // Another client has deleted the znode.
             return self.create(out);
         };
-        let before = names.iter().filter_map(|name| {
-            let number = number(name, self.kind.yields_to())?;
-            precedes(number, own).then_some((number, name))
-        });
-        let nearest = before.reduce(|nearest, other| {
-            if precedes(nearest.0, other.0) {
-                other
-            } else {
-                nearest
-            }
-        });
-        match nearest {
-            Some(_) if !self.waits => {
-                self.wanted = false;
-                self.delete(place.name, out);
-            }
-            Some((_, name)) => {
-                let path = join(&self.path, name);
-                // Unlike `Exists`, this leaves no watch if the predecessor is already gone.
-                out.ask(read(ReadKind::Data, path.clone(), true));
-                self.state = State::Looking(place, path);
-            }
-            None => {
-                out.emit(LockEvent::Acquired { token: place.token });
-                self.state = State::Held(place);
-            }
+        let blockers = blockers(names, own, self.kind, self.limit);
+        if blockers.is_empty() {
+            out.emit(LockEvent::Acquired { token: place.token });
+            self.state = State::Held(place);
+        } else if self.waits {
+            let paths = blockers.into_iter().map(|name| join(&self.path, name));
+            let unwatched = paths.filter(|path| !self.watched.contains(path)).collect();
+            self.look(place, unwatched, out);
+        } else {
+            self.wanted = false;
+            self.delete(place.name, out);
+        }
+    }
+
+    /// Watches the last of these contenders, or waits if none is left.
+    fn look(&mut self, place: OwnZnode, paths: Vec<String>, out: &mut Out<LockEvent>) {
+        if self.is_stale || !self.wanted {
+            self.list(place, out);
+        } else if let Some(path) = paths.last() {
+            // Unlike `Exists`, this leaves no watch if the predecessor is already gone.
+            out.ask(read(ReadKind::Data, path.clone(), true));
+            self.state = State::Looking(place, paths);
+        } else {
+            self.state = State::Waiting(place);
         }
     }
 }
@@ -373,7 +419,8 @@ impl Steps for Lock {
                 Ensured::Stopped => {}
             },
             (State::Searching, Answer::Yes(Response::Children { names, .. })) => {
-                let ours = |name: &&String| name.starts_with(&self.prefix);
+                let prefix = self.prefix();
+                let ours = |name: &&String| name.starts_with(&prefix);
                 let ours = names.iter().filter(ours).cloned().collect();
                 self.examine(ours, out);
             }
@@ -396,12 +443,9 @@ impl Steps for Lock {
             (State::Listing(place), Answer::Yes(Response::Children { names, .. })) => {
                 self.listed(place, names, out);
             }
-            (State::Looking(place, path), Answer::Yes(_)) => {
-                if self.wanted {
-                    self.state = State::Waiting(place, path);
-                } else {
-                    self.delete(place.name, out);
-                }
+            (State::Looking(place, mut paths), Answer::Yes(_)) => {
+                self.watched.extend(paths.pop());
+                self.look(place, paths, out);
             }
             (State::Looking(place, _), Answer::No(Error::NoNode) | Answer::Unknown) => {
                 self.list(place, out);
@@ -421,11 +465,12 @@ impl Steps for Lock {
     }
 
     fn fired(&mut self, event: &WatchEvent, out: &mut Out<LockEvent>) {
-        if let State::Waiting(place, path) = &self.state
-            && *path == event.path
-            && event.kind != EventKind::NodeChildrenChanged
-        {
-            self.list(place.clone(), out);
+        if event.kind != EventKind::NodeChildrenChanged && self.watched.remove(&event.path) {
+            // The reply to a list in flight shows this change already.
+            self.is_stale = !matches!(self.state, State::Listing(_));
+            if let State::Waiting(place) = &self.state {
+                self.list(place.clone(), out);
+            }
         }
     }
 
@@ -456,6 +501,30 @@ impl Steps for Lock {
     }
 }
 
+/// The fewest of its nearest predecessors that keep the contender with the number `own` from
+/// holding the lock, nearest first. It cannot hold the lock before one of them has left.
+fn blockers(names: &[String], own: i32, kind: Kind, mut limit: u32) -> Vec<&String> {
+    let before = names.iter().filter_map(|name| {
+        let number = number(name, kind.yields_to())?;
+        precedes(number, own).then(|| Reverse((own.wrapping_sub(number), name)))
+    });
+    let mut nearest_first = BinaryHeap::from_iter(before);
+    let mut blockers = Vec::new();
+    while let Some(Reverse((_, name))) = nearest_first.pop() {
+        blockers.push(name);
+        limit = limit.min(limit_of(name).unwrap_or(1));
+        if blockers.len() >= limit as usize {
+            return blockers;
+        }
+    }
+    Vec::new()
+}
+
+fn limit_of(name: &str) -> Option<u32> {
+    let (before, _) = name.rsplit_once(Kind::Exclusive.mark())?;
+    before.rsplit_once(LIMIT)?.1.parse().ok()
+}
+
 /// The contender with the lowest sequence number.
 pub(super) fn first_contender(names: &[String]) -> Option<&String> {
     let marks = Kind::Exclusive.yields_to();
@@ -480,58 +549,4 @@ const fn precedes(one: i32, other: i32) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_wait_can_be_turned_into_a_try() {
-        let place = OwnZnode {
-            name: "own".into(),
-            token: Index(2),
-        };
-        for state in [State::Looking, State::Waiting] {
-            let mut lock = Lock::new("/l", Kind::Exclusive, 1, Bytes::new());
-            (lock.wanted, lock.state) = (true, state(place.clone(), "/l/first".into()));
-            let mut out = Out::default();
-            lock.try_acquire(&mut out);
-            let (zxid, result) = (Index(3), Err(Error::NoNode));
-            let gone = Outcome::Answered(crate::request::Reply { zxid, result });
-            if matches!(lock.state, State::Looking(..)) {
-                lock.answered(&gone, &mut out);
-            }
-            lock.answered(&gone, &mut out);
-            assert_eq!(out.requests, [delete("/l/own".into())]);
-            assert_eq!(out.events, [LockEvent::Released]);
-        }
-    }
-
-    #[test]
-    fn numbers_are_read_and_compared_beyond_the_overflow_of_the_counter() {
-        let name = "0123456789abcdef0123456789abcdef__lock__2147483647";
-        let last = number(name, &["__lock__"]).expect("it has a number");
-        let next = number("x__lock__-2147483648", &["__lock__"]).expect("it has a number");
-        assert_eq!((last, next), (i32::MAX, i32::MIN));
-        assert!(precedes(last, next) && !precedes(next, last));
-        assert!(precedes(7, 8) && !precedes(8, 7) && !precedes(8, 8));
-        assert_eq!(number("x__rlock__0000000001", &["__lock__"]), None);
-        assert_eq!(number("lock", &["__lock__"]), None);
-        assert_eq!(number("x__lock__7", &["__lock__"]), None);
-    }
-
-    #[test]
-    fn locks_of_other_libraries_exclude_all_kinds() {
-        let go = "_c_5a0c4a7a2d9b4a0f8b1d3b0b3e5d7c11-lock-0000000003";
-        for kind in [Kind::Exclusive, Kind::Write, Kind::Read] {
-            assert_eq!(number(go, kind.yields_to()), Some(3), "{kind:?}");
-        }
-    }
-
-    #[test]
-    fn readers_yield_to_writers_alone() {
-        let (reader, writer) = ("a__rlock__0000000001", "b__lock__0000000002");
-        assert_eq!(number(reader, Kind::Read.yields_to()), None);
-        assert_eq!(number(writer, Kind::Read.yields_to()), Some(2));
-        assert_eq!(number(reader, Kind::Write.yields_to()), Some(1));
-        assert_eq!(number(reader, Kind::Exclusive.yields_to()), Some(1));
-    }
-}
+mod tests;

@@ -7,7 +7,7 @@ use alloc::vec;
 use bytes::Bytes;
 
 use crate::client::Outcome;
-use crate::request::{Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response};
+use crate::request::{Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchMode};
 
 /// Returns the path of the child `name` of `parent`.
 pub(crate) fn join(parent: &str, name: &str) -> String {
@@ -32,6 +32,11 @@ pub(crate) fn delete(path: String) -> Request {
 
 pub(crate) fn read(kind: ReadKind, path: String, watch: bool) -> Request {
     Request::Read(Read { kind, path, watch })
+}
+
+pub(crate) fn add_watch(path: &str, mode: WatchMode) -> Request {
+    let (path, since) = (path.into(), None);
+    Request::AddWatch { path, mode, since }
 }
 
 /// What an outcome means for the next step.

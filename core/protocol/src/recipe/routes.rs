@@ -1,11 +1,12 @@
-//! Finds the recipes that a watch event concerns, so that no recipe pays for another one's traffic.
+//! Finds the recipes that a watch event concerns, so that no recipe pays for another one's traffic,
+//! and counts the recipes that share each persistent watch.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::request::WatchEvent;
+use crate::request::{Request, WatchMode};
 use crate::service::path;
 
 /// Stands for all paths.
@@ -16,6 +17,9 @@ const ANY: &str = "";
 pub struct Routes {
     ids: BTreeMap<String, BTreeSet<u64>>,
     paths: BTreeMap<u64, Vec<String>>,
+    /// The persistent watch of each recipe that has one, and the number of each watch's users.
+    watches: BTreeMap<u64, (String, WatchMode)>,
+    users: BTreeMap<(String, WatchMode), usize>,
 }
 
 impl Routes {
@@ -28,8 +32,24 @@ impl Routes {
         self.paths.insert(id, paths);
     }
 
-    /// Removes a recipe, if it was added.
-    pub fn remove(&mut self, id: u64) {
+    /// Notes a request of a recipe, which may add its persistent watch.
+    pub fn note(&mut self, id: u64, request: &Request) {
+        if let Request::AddWatch { path, mode, .. } = request
+            && self.watches.insert(id, (path.clone(), *mode)).is_none()
+        {
+            *self.users.entry((path.clone(), *mode)).or_default() += 1;
+        }
+    }
+
+    /// The path of a recipe's persistent watch.
+    #[must_use]
+    pub fn watch_of(&self, id: u64) -> Option<&str> {
+        self.watches.get(&id).map(|(path, _)| path.as_str())
+    }
+
+    /// Removes a recipe, if it was added. Returns its persistent watch if it was the last user, for
+    /// [`Client::release_watch`](crate::client::Client::release_watch).
+    pub fn remove(&mut self, id: u64) -> Option<(String, WatchMode)> {
         for path in self.paths.remove(&id).unwrap_or_default() {
             if let Some(ids) = self.ids.get_mut(&path) {
                 ids.remove(&id);
@@ -38,13 +58,21 @@ impl Routes {
                 }
             }
         }
+        let watch = self.watches.remove(&id)?;
+        let users = self.users.get_mut(&watch)?;
+        *users -= 1;
+        if *users > 0 {
+            return None;
+        }
+        self.users.remove(&watch);
+        Some(watch)
     }
 
-    /// The recipes that get this event, in the order of their IDs.
+    /// The recipes that get an event about this znode, in the order of their IDs.
     #[must_use]
-    pub fn receivers(&self, event: &WatchEvent) -> Vec<u64> {
-        let paths = [ANY, &event.path, path::parent(&event.path)].into_iter();
-        let found = paths.filter_map(|it| self.ids.get(it));
+    pub fn receivers(&self, path: &str) -> Vec<u64> {
+        let paths = path::ancestors(path).chain([ANY]);
+        let found = paths.filter_map(|path| self.ids.get(path));
         let mut ids: Vec<u64> = found.flatten().copied().collect();
         ids.sort_unstable();
         ids.dedup();
@@ -55,27 +83,31 @@ impl Routes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::id::Index;
-    use crate::request::EventKind;
 
     #[test]
-    fn an_event_reaches_the_recipes_at_its_path_and_its_parent() {
+    fn an_event_reaches_the_recipes_at_its_path_and_above() {
         let mut routes = Routes::default();
         routes.add(1, Some(vec!["/q".into()]));
         routes.add(2, Some(vec!["/q/entries".into(), "/q/taken".into()]));
         routes.add(3, Some(Vec::new()));
         routes.add(4, None);
-        let receivers = |routes: &Routes, path: &str| {
-            routes.receivers(&WatchEvent {
-                kind: EventKind::NodeCreated,
-                path: path.into(),
-                zxid: Index(1),
-            })
-        };
-        assert_eq!(receivers(&routes, "/q/entries"), [1, 2, 4]);
-        assert_eq!(receivers(&routes, "/q/taken/a"), [2, 4]);
-        assert_eq!(receivers(&routes, "/queue"), [4]);
-        (1..=4).for_each(|id| routes.remove(id));
+        assert_eq!(routes.receivers("/q"), [1, 4]);
+        assert_eq!(routes.receivers("/q/taken/a"), [1, 2, 4]);
+        assert_eq!(routes.receivers("/queue"), [4]);
+        (1..=4).for_each(|id| assert_eq!(routes.remove(id), None));
         assert!(routes.ids.is_empty() && routes.paths.is_empty());
+    }
+
+    #[test]
+    fn a_watch_is_released_by_its_last_user() {
+        let mut routes = Routes::default();
+        let (path, mode, since) = ("/q".into(), WatchMode::Recursive, None);
+        let request = Request::AddWatch { path, mode, since };
+        for id in [1, 1, 2] {
+            routes.note(id, &request);
+        }
+        assert_eq!(routes.remove(1), None);
+        assert_eq!(routes.remove(2), Some(("/q".into(), mode)));
+        assert!(routes.users.is_empty());
     }
 }

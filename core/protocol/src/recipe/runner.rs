@@ -23,7 +23,7 @@ pub struct Runner<R: Recipe> {
     pub protection: Protection,
     calls: LiteMap<u64, Purpose>,
     last_call: u64,
-    /// The ephemeral znode that the recipe has created, until it makes another change.
+    /// The ephemeral znode that the recipe has created, until a request may delete it.
     own: Option<String>,
     watched: Option<String>,
 }
@@ -132,7 +132,7 @@ impl<R: Recipe> Runner<R> {
     fn submit(&mut self, mut request: Request, out: &mut RunnerOutput<R::Event>) {
         if !matches!(
             request,
-            Request::Read(_) | Request::Write(Op::Create { .. })
+            Request::Read(_) | Request::Write(Op::Create { .. } | Op::SetData { .. })
         ) {
             self.own = None;
         }

@@ -460,7 +460,9 @@ impl RecipeSet {
                 self.act(at, output, Directory::look);
             }
             RecipeCommand::Add { number, .. } => {
-                self.start(at, Counter::new(path));
+                let mut counter = Counter::new(path);
+                counter.identify(unique);
+                self.start(at, counter);
                 self.act::<Counter>(at, output, |one, out| one.add(number, out));
             }
         }
@@ -495,7 +497,7 @@ impl RecipeSet {
     }
 
     /// Returns the members of the group at `path`, as last seen by one of this client's watchers or directories.
-    pub fn present(&self, path: &str) -> impl Iterator<Item = &GroupMember> {
+    pub fn present(&self, path: &str) -> impl Iterator<Item = GroupMember> {
         let rolls = self.recipes.iter().filter(move |one| one.path == path);
         rolls.flat_map(|one| {
             let (roll, directory) = match &one.state {

@@ -8,10 +8,13 @@
 //! every update. The recipe avoids three pitfalls:
 //!
 //! - *Partial updates.* Reading the znodes one by one could mix old and new values. The reader fetches all of them
-//!   in one request, which the server answers from a single state, and retries if the list of keys has changed.
+//!   in one request, which the server answers from a single state. Beyond a page of about 1 MiB,
+//!   that request must name the keys, and is repeated if they have changed.
 //! - *Direct edits.* Writing a key's znode leaves the root as it is. An update for a certain
 //!   version that finds a key newer than the root counts that edit as an update, and then fails.
 //! - *Unknown outcome.* If the reply to an update is lost, the marker in the root shows whether it was applied.
+
+mod look;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -22,120 +25,17 @@ use core::mem;
 
 use bytes::Bytes;
 
+pub use self::look::Settings;
+use self::look::{Look, Looked};
 use super::ensure::{Ensure, Ensured};
-use super::requests::{Answer, answer, first_failure, join};
+use super::requests::{Answer, add_watch, answer, first_failure, join};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{
-    CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchEvent, WatchMode,
+    CreateMode, Error, Op, Read, ReadKind, Request, Response, Stat, WatchEvent, WatchMode,
 };
 use crate::service::path;
-
-/// A consistent snapshot of all settings under one root.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct Settings {
-    /// The number of updates so far. Direct edits of a key's znode count as one, from the moment that
-    /// they make an update for this version fail.
-    pub version: i32,
-    /// The zxid of the last update.
-    pub zxid: Index,
-    /// The value of each key.
-    pub values: BTreeMap<String, Bytes>,
-    /// The mark of the last update, in hexadecimal digits.
-    mark: Bytes,
-    /// Whether the root exists.
-    exists: bool,
-}
-
-/// Reads all settings in one request.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Look {
-    path: String,
-    /// The keys to read: those that existed at the last reply.
-    keys: Vec<String>,
-    /// The data version of each key in the last complete reply.
-    versions: Vec<i32>,
-    /// Whether that reply showed a key that was created, set or deleted after the last update.
-    is_edited: bool,
-}
-
-/// The progress after a reply.
-enum Looked {
-    Ask(Request),
-    Done(Settings),
-    Failed(Error),
-    /// The request was not executed, and the session is about to end.
-    Stopped,
-}
-
-impl Look {
-    fn new(path: &str) -> Self {
-        Self {
-            path: path.into(),
-            keys: Vec::new(),
-            versions: Vec::new(),
-            is_edited: false,
-        }
-    }
-
-    fn ask(&self) -> Request {
-        let root =
-            [ReadKind::Data, ReadKind::Children].map(|kind| Read::new(kind, self.path.clone()));
-        let keys = self.keys.iter();
-        let keys = keys.map(|key| Read::new(ReadKind::Data, join(&self.path, key)));
-        Request::MultiRead(root.into_iter().chain(keys).collect())
-    }
-
-    fn answered(&mut self, outcome: &Outcome) -> Looked {
-        match answer(outcome) {
-            Answer::Yes(Response::Multi(results)) => self.found(results),
-            Answer::Yes(_) | Answer::Unknown => Looked::Ask(self.ask()),
-            Answer::No(error) => Looked::Failed(error),
-            Answer::Not => Looked::Stopped,
-        }
-    }
-
-    fn found(&mut self, results: &[Result<Response, Error>]) -> Looked {
-        let (data, stat, names) = match results {
-            [Err(Error::NoNode), ..] => return Looked::Done(Settings::default()),
-            [
-                Ok(Response::Data { data, stat }),
-                Ok(Response::Children { names, .. }),
-                ..,
-            ] => (data, stat, names),
-            [Err(error), ..] | [_, Err(error), ..] => return Looked::Failed(*error),
-            _ => return Looked::Failed(Error::Unimplemented),
-        };
-        let mut names = names.clone();
-        names.sort_unstable();
-        if names != self.keys {
-            self.keys = names;
-            return Looked::Ask(self.ask());
-        }
-        let mut values = BTreeMap::new();
-        self.versions.clear();
-        self.is_edited = stat.pzxid > stat.mzxid;
-        for (key, result) in names.into_iter().zip(&results[2..]) {
-            match result {
-                Ok(Response::Data { data, stat: own }) => {
-                    self.versions.push(own.version);
-                    self.is_edited |= own.mzxid > stat.mzxid;
-                    values.insert(key, data.clone().unwrap_or_default());
-                }
-                Ok(_) => return Looked::Failed(Error::Unimplemented),
-                Err(error) => return Looked::Failed(*error),
-            }
-        }
-        Looked::Done(Settings {
-            version: stat.version,
-            zxid: stat.mzxid,
-            values,
-            mark: data.clone().unwrap_or_default(),
-            exists: true,
-        })
-    }
-}
 
 /// An event from a [`Reader`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -192,13 +92,16 @@ impl Reader {
         }
     }
 
+    /// Reads the settings once, without a watch. Emits [`SettingsEvent::Now`].
+    pub fn load(&mut self, out: &mut Out<SettingsEvent>) {
+        if self.state == Reading::Idle {
+            self.look(out);
+        }
+    }
+
     /// Registers a persistent watch before the first read, so that no change is missed.
     fn watch(&mut self, out: &mut Out<SettingsEvent>) {
-        out.ask(Request::AddWatch {
-            path: self.look.path.clone(),
-            mode: WatchMode::Recursive,
-            since: None,
-        });
+        out.ask(add_watch(&self.look.path, WatchMode::Recursive));
         self.state = Reading::Watching;
     }
 
@@ -297,13 +200,6 @@ impl Steps for Reader {
             self.changed(out);
         }
     }
-
-    fn expired(&mut self, out: &mut Out<SettingsEvent>) {
-        // The watch is gone with the session.
-        if self.state == Reading::Waiting {
-            self.watch(out);
-        }
-    }
 }
 
 /// An atomic update to one or more settings.
@@ -340,16 +236,16 @@ pub enum Written {
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Writing {
     Idle,
-    /// The server is catching up with the leader.
-    Syncing,
-    Looking,
+    /// The root's marker is being read. Holds the version that an update without a reply was to
+    /// replace, if any.
+    Checking(Option<i32>),
+    /// The keys are being read. The marker belongs to the update with this zxid.
+    Looking(Index),
     Ensuring(Ensure),
     /// Direct edits are being counted as an update.
     Counting,
     /// The update is being written in place of this version.
     Setting(i32),
-    /// The reply to the update of this version was lost, and the settings are being read again.
-    Checking(i32),
     /// The session is ending. Holds the version that an update without a reply was to replace, if any.
     Stopped(Option<i32>),
 }
@@ -400,16 +296,14 @@ impl Writer {
     pub const fn is_in_doubt(&self) -> bool {
         matches!(
             self.state,
-            Writing::Setting(_) | Writing::Checking(_) | Writing::Stopped(Some(_))
+            Writing::Setting(_) | Writing::Checking(Some(_)) | Writing::Stopped(Some(_))
         )
     }
 
     fn begin(&mut self, out: &mut Out<Written>) {
         self.state = Writing::Idle;
         if !self.updates.is_empty() {
-            let path = self.look.path.clone();
-            out.ask(Request::Sync { path });
-            self.state = Writing::Syncing;
+            self.check(None, out);
         }
     }
 
@@ -430,17 +324,6 @@ impl Writer {
         let Some(update) = self.updates.front() else {
             return self.begin(out);
         };
-        if settings.mark == self.mark() {
-            // The update was made, although the reply was lost.
-            let version = settings.version;
-            return self.end(Written::Done { version }, out);
-        }
-        let mark = &settings.mark;
-        self.found_foreign_data =
-            !matches!(mark.len(), 0 | 32) || !mark.iter().all(u8::is_ascii_hexdigit);
-        if self.found_foreign_data {
-            return self.end(Written::Failed(Error::BadArguments), out);
-        }
         if update
             .version
             .is_some_and(|wanted| wanted != settings.version)
@@ -461,7 +344,7 @@ impl Writer {
                 self.state = Writing::Counting;
                 return;
             }
-            for (key, &version) in self.look.keys.iter().zip(&self.look.versions) {
+            for (key, &version) in settings.values.keys().zip(&self.look.versions) {
                 let path = join(&self.look.path, key);
                 ops.push(Op::Check { path, version });
             }
@@ -483,14 +366,23 @@ impl Writer {
         self.state = Writing::Setting(settings.version);
     }
 
-    /// Finds out whether an update of version `before` was made whose reply was lost.
-    fn looked_after(&mut self, before: i32, settings: &Settings, out: &mut Out<Written>) {
-        // With the next version, either this update or another one replaced `before`, and the mark tells which.
-        if settings.version <= before.wrapping_add(1) || settings.mark == self.mark() {
-            self.known(settings, out);
-        } else {
-            self.end(Written::Unknown, out);
+    /// Examines the root. `before` is the version that an update without a reply was to replace.
+    fn checked(&mut self, before: Option<i32>, mark: &[u8], root: &Stat, out: &mut Out<Written>) {
+        let version = root.version;
+        if mark == self.mark() {
+            return self.end(Written::Done { version }, out);
         }
+        // With the next version, the marker shows that another update has replaced `before`.
+        if before.is_some_and(|before| version > before.wrapping_add(1)) {
+            return self.end(Written::Unknown, out);
+        }
+        self.found_foreign_data =
+            !matches!(mark.len(), 0 | 32) || !mark.iter().all(u8::is_ascii_hexdigit);
+        if self.found_foreign_data {
+            return self.end(Written::Failed(Error::BadArguments), out);
+        }
+        out.ask(self.look.ask());
+        self.state = Writing::Looking(root.mzxid);
     }
 
     /// Handles the reply to an update of version `before`.
@@ -506,8 +398,8 @@ impl Writer {
         }
     }
 
-    fn check(&mut self, before: i32, out: &mut Out<Written>) {
-        out.ask(self.look.ask());
+    fn check(&mut self, before: Option<i32>, out: &mut Out<Written>) {
+        out.ask(Request::Latest(Read::new(ReadKind::Data, &self.look.path)));
         self.state = Writing::Checking(before);
     }
 }
@@ -533,10 +425,8 @@ impl Recipe for Writer {
 
 impl Steps for Writer {
     fn connected(&mut self, _session: SessionId, out: &mut Out<Written>) {
-        match self.state {
-            Writing::Stopped(None) => self.begin(out),
-            Writing::Stopped(Some(before)) => self.check(before, out),
-            _ => {}
+        if let Writing::Stopped(before) = self.state {
+            self.check(before, out);
         }
     }
 
@@ -549,38 +439,34 @@ impl Steps for Writer {
                 Ensured::Failed(error) => self.end(Written::Failed(error), out),
                 Ensured::Stopped => {}
             },
-            (state @ (Writing::Looking | Writing::Checking(_)), _) => {
-                let before = match state {
-                    Writing::Checking(before) => Some(before),
-                    _ => None,
-                };
-                match (self.look.answered(outcome), before) {
-                    (Looked::Ask(request), _) => {
-                        out.ask(request);
-                        self.state = state;
-                    }
-                    (Looked::Done(settings), None) => self.known(&settings, out),
-                    (Looked::Done(settings), Some(before)) => {
-                        self.looked_after(before, &settings, out);
-                    }
-                    (Looked::Failed(error), None) => self.end(Written::Failed(error), out),
-                    (Looked::Failed(_), Some(_)) => self.end(Written::Unknown, out),
-                    (Looked::Stopped, _) => self.state = Writing::Stopped(before),
-                }
+            (Writing::Checking(before), Answer::Yes(Response::Data { data, stat })) => {
+                self.checked(before, data.as_deref().unwrap_or_default(), stat, out);
             }
-            (Writing::Syncing, Answer::Unknown)
-            | (
+            (Writing::Checking(_), Answer::No(Error::NoNode)) => {
+                self.known(&Settings::default(), out);
+            }
+            (Writing::Checking(before), Answer::Unknown) => self.check(before, out),
+            (Writing::Checking(before), Answer::Not) => self.state = Writing::Stopped(before),
+            (Writing::Checking(Some(_)), Answer::No(_)) => self.end(Written::Unknown, out),
+            (Writing::Looking(zxid), _) => match self.look.answered(outcome) {
+                Looked::Ask(request) => {
+                    out.ask(request);
+                    self.state = Writing::Looking(zxid);
+                }
+                Looked::Done(settings) if settings.zxid == zxid => self.known(&settings, out),
+                // The root has another marker by now.
+                Looked::Done(_) => self.begin(out),
+                Looked::Failed(error) => self.end(Written::Failed(error), out),
+                Looked::Stopped => {}
+            },
+            (
                 Writing::Counting,
                 Answer::Yes(_) | Answer::Unknown | Answer::No(Error::BadVersion | Error::NoNode),
             ) => self.begin(out),
-            (Writing::Syncing, Answer::Yes(_)) => {
-                out.ask(self.look.ask());
-                self.state = Writing::Looking;
-            }
             (Writing::Setting(before), Answer::Yes(Response::Multi(results))) => {
                 self.set(before, results, out);
             }
-            (Writing::Setting(before), Answer::Unknown) => self.check(before, out),
+            (Writing::Setting(before), Answer::Unknown) => self.check(Some(before), out),
             (_, Answer::Not) => {}
             (_, Answer::No(error)) => self.end(Written::Failed(error), out),
             // A reply that fits no open request changes nothing.

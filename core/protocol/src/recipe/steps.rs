@@ -33,6 +33,14 @@ impl<T> Out<T> {
     pub(crate) fn emit(&mut self, event: T) {
         self.events.push(event);
     }
+
+    /// Calls a recipe that is part of this one. Passes on its requests, and returns its events.
+    pub(crate) fn nested<U>(&mut self, act: impl FnOnce(&mut Out<U>)) -> Vec<U> {
+        let mut inner = Out::default();
+        act(&mut inner);
+        self.requests.append(&mut inner.requests);
+        inner.events
+    }
 }
 
 /// The status of a recipe, as far as its client knows.
@@ -66,7 +74,7 @@ pub trait Recipe {
     /// the same path in one session.
     fn identify(&mut self, _unique: u128) {}
 
-    /// The recipe needs the watch events of only these znodes and their children. With `None`, it
+    /// The recipe needs the watch events of only these znodes and those below them. With `None`, it
     /// gets all events.
     fn watched_paths(&self) -> Option<Vec<String>> {
         None
@@ -101,7 +109,7 @@ pub(crate) trait Steps: Recipe {
     /// The session turned out to be still alive.
     fn resumed(&mut self, _out: &mut Out<Self::Event>) {}
 
-    /// The session expired, and its watches and ephemeral znodes are gone.
+    /// The session expired, and its one-shot watches and ephemeral znodes are gone.
     fn expired(&mut self, _out: &mut Out<Self::Event>) {}
 
     /// The session was closed.

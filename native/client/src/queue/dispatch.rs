@@ -4,15 +4,14 @@ use core::time::Duration;
 use std::collections::HashMap;
 
 use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Verdict};
-use otterkeeper_protocol::request::{Request, WatchKind};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::yield_now;
 use tokio::time::{Instant, interval, sleep_until};
 
 use super::registry::Command;
 use crate::client::Client;
+use crate::lease::Lease;
 use crate::running::{Running, unique};
-use crate::task::without_reply;
 
 /// How long the listing and the watch outlive the last worker, who usually comes right back.
 const LINGER: Duration = Duration::from_secs(1);
@@ -22,7 +21,9 @@ const LINGER: Duration = Duration::from_secs(1);
 pub(super) struct Worker {
     id: u64,
     commands: UnboundedSender<Command>,
-    events: UnboundedReceiver<JobEvent>,
+    events: UnboundedReceiver<(JobEvent, Lease)>,
+    /// The lease of the session in which it has taken its entry.
+    pub(super) lease: Lease,
 }
 
 impl Worker {
@@ -47,11 +48,20 @@ impl Worker {
             id,
             commands,
             events,
+            lease: Lease::default(),
         })
     }
 
     pub(super) async fn next_event(&mut self) -> Option<JobEvent> {
-        self.events.recv().await
+        let (event, lease) = self.events.recv().await?;
+        if matches!(event, JobEvent::Taken { .. }) {
+            self.lease = lease;
+        }
+        Some(event)
+    }
+
+    pub(super) fn has_event(&self) -> bool {
+        !self.events.is_empty()
     }
 
     pub(super) fn release(&self, verdict: Verdict) {
@@ -82,7 +92,7 @@ pub(super) async fn drain(client: &Client) {
 
 struct Task {
     dispatcher: Running<Dispatcher>,
-    workers: HashMap<u64, UnboundedSender<JobEvent>>,
+    workers: HashMap<u64, UnboundedSender<(JobEvent, Lease)>>,
     linger: Duration,
     last_used: Instant,
 }
@@ -104,14 +114,21 @@ impl Task {
 
     /// Passes on the events that have arrived. Returns whether a worker got any.
     fn deliver(&mut self) -> bool {
-        self.dispatcher.catch_up();
+        let mut has_news = self.deliver_ready();
+        while self.dispatcher.step() {
+            has_news |= self.deliver_ready();
+        }
+        has_news
+    }
+
+    fn deliver_ready(&mut self) -> bool {
         let mut has_news = false;
         while let Some((id, event)) = self.dispatcher.ready_event() {
             (has_news, self.last_used) = (true, Instant::now());
             let goes_on = matches!(event, JobEvent::Taken { .. } | JobEvent::Suspended);
             if let Some(worker) = self.workers.get(&id) {
                 // A worker that has left has sent its verdict.
-                let _ = worker.send(event);
+                let _ = worker.send((event, self.dispatcher.lease()));
             }
             if !goes_on {
                 self.workers.remove(&id);
@@ -145,10 +162,6 @@ async fn serve(client: Client, path: String, mut inbox: UnboundedReceiver<Comman
                 let queues = &mut client.attachment().queues;
                 if inbox.is_empty() {
                     queues.tasks.remove(&path);
-                    if !queues.watched.contains(&path) {
-                        let request = Request::RemoveWatches { path, kind: WatchKind::Recursive };
-                        let _ = client.orders().send(without_reply(request));
-                    }
                     return;
                 }
             }

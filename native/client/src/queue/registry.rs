@@ -1,12 +1,14 @@
 //! How the clones of a client find the tasks of each queue.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use bytes::Bytes;
 use otterkeeper_protocol::internal::{JobEvent, Verdict};
 use otterkeeper_protocol::recipe::queue::ProducerEvent;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
+
+use crate::lease::Lease;
 
 /// The queues that a client takes from or adds to.
 #[derive(Clone, Default, Debug)]
@@ -15,13 +17,11 @@ pub(crate) struct Queues {
     pub(super) producers: HashMap<String, UnboundedSender<Put>>,
     pub(super) last_worker: u64,
     pub(super) is_draining: bool,
-    /// The paths of the program's own recursive watches, which a task must not remove.
-    pub(crate) watched: HashSet<String>,
 }
 
 #[derive(Debug)]
 pub(super) enum Command {
-    Take(u64, String, UnboundedSender<JobEvent>),
+    Take(u64, String, UnboundedSender<(JobEvent, Lease)>),
     Release(u64, Verdict),
     Drain,
 }

@@ -34,5 +34,5 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         AfterLoss::Exit
     };
     args.guarded
-        .run(args.remote, &args.path, Kind::Exclusive, after_loss)
+        .run(args.remote, &args.path, (Kind::Exclusive, 1), after_loss)
 }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use otterkeeper_client::internal::Lease;
 use otterkeeper_client::{Running, unique};
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
+use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent, MOST_HOLDERS};
 use otterkeeper_node::request::Listed;
 use otterkeeper_node::service::path;
 use otterkeeper_server::os::quoting::shell_word;
@@ -77,6 +77,10 @@ pub(crate) struct Args {
     /// Acquire a write lock, which also excludes clients that use --read.
     #[arg(long)]
     write: bool,
+    /// Let up to N commands hold the lock at once, in order of arrival. A resource cannot then
+    /// fence by the highest token.
+    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["read", "write"], value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST_HOLDERS)))]
+    limit: u32,
     /// Lock name (under /locks) or absolute path.
     #[arg(value_name = "NAME", value_parser = |text: &str| place("/locks", text))]
     path: String,
@@ -92,7 +96,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         _ => Kind::Exclusive,
     };
     args.guarded
-        .run(args.remote, &args.path, kind, AfterLoss::Exit)
+        .run(args.remote, &args.path, (kind, args.limit), AfterLoss::Exit)
 }
 
 /// Parses a path, or a name below `parent`.
@@ -137,16 +141,16 @@ impl Guarded {
         &self,
         remote: RecipeRemote,
         path: &str,
-        kind: Kind,
+        (kind, limit): (Kind, u32),
         after_loss: AfterLoss,
     ) -> anyhow::Result<ExitCode> {
         remote.run(async |session| {
             let mut signals = Signals::listen_to_all();
             loop {
                 let lock = Lock::new(path, kind, unique(), name()).temporary(self.temporary);
-                let mut lock = session.client.start(lock);
+                let mut lock = session.client.start(lock.limit(limit));
                 let token = self.acquire(session, &mut lock, &mut signals).await?;
-                let lease = session.client.lease();
+                let lease = lock.lease();
                 let ending = self.under(&mut lock, token, lease, &mut signals).await;
                 let rejoins = after_loss == AfterLoss::Rejoin && matches!(ending, Ok(Ending::Lost));
                 if !rejoins || signals.has_arrived() {

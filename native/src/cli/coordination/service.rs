@@ -1,10 +1,11 @@
 //! `otterkeeper service`: registers and finds the addresses of a service. The znodes are those of kazoo's
 //! `Party`.
 
+use core::pin::pin;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use otterkeeper_client::{ServiceEvent, ServiceWatch};
+use otterkeeper_client::{Client, ClientError, Error, Registration, ServiceEvent, ServiceWatch};
 use otterkeeper_node::recipe::group::GroupMember;
 use serde_json::json;
 use tokio::time::timeout;
@@ -16,6 +17,7 @@ use crate::cli::args::payload::{in_json, shown};
 use crate::cli::console::failure::{FAILED, Failure};
 use crate::cli::console::print::errln;
 use crate::cli::console::signals::{Signals, ended};
+use crate::cli::console::terminal::print_error;
 use crate::cli::remote::listing::print_names;
 use crate::cli::remote::{Remote, Session};
 
@@ -79,9 +81,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             let Some(path) = path else {
                 return print_names(session, "/services").await;
             };
-            let mut service = session.client.service(&path);
-            let seen = service.next_event().await?;
-            show(session, &seen)
+            let members = session.client.get_members(&path).await?;
+            show(session, &ServiceEvent::Snapshot(members))
         }),
         ServiceCommand::Watch { remote, path } => remote.for_listing().run(async |session| {
             let service = session.client.service(&path);
@@ -102,16 +103,53 @@ pub(super) async fn register(
     options: JobOptions,
 ) -> Result<(), Failure> {
     let mut signals = Signals::listen_to_all();
-    let registration = tokio::select! {
+    let mut registration = tokio::select! {
         registration = session.client.register(path, address) => registration?,
         _ = signals.next() => return Err(signals.failure_or(FAILED)),
     };
     errln!("registered {address} for {path}");
-    let outcome = work(session, command, options, &mut signals).await;
+    let client = session.client.clone();
+    let mut working = pin!(work(session, command, options, &mut signals));
+    let outcome = tokio::select! {
+        biased;
+        outcome = &mut working => outcome,
+        error = report_losses(&client, &mut registration, path) => {
+            if command.is_empty() {
+                return Err(error.into());
+            }
+            // `work` stops the command if the client has closed.
+            if matches!(error, ClientError::Refused(..)) {
+                print_error(&format!("cannot register again, but the command keeps running: {error}"));
+            }
+            working.await
+        }
+    };
     if let Ok(reply) = timeout(REPLY_TIME, registration.deregister()).await {
         reply?;
     }
     outcome
+}
+
+/// Says when the registration is lost and back. Returns why it cannot be renewed.
+async fn report_losses(
+    client: &Client,
+    registration: &mut Registration,
+    path: &str,
+) -> ClientError {
+    loop {
+        let token = registration.token();
+        registration.lost().await;
+        if timeout(REPLY_TIME, registration.rejoined()).await.is_err() {
+            let cause = client.cause(Error::QuotaExceeded);
+            let cause = cause.map_or_else(String::new, |cause| format!(": {cause}"));
+            errln!("may not be registered for {path}, and keeps trying{cause}");
+        }
+        match registration.rejoined().await {
+            Ok(()) if registration.token() == token => {}
+            Ok(()) => errln!("registered again for {path}"),
+            Err(error) => return error,
+        }
+    }
 }
 
 /// Runs the command, or waits for a signal if there is none.

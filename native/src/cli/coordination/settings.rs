@@ -122,7 +122,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 }
 
 async fn get(session: &Session<'_>, path: &str, key: Option<String>) -> Result<(), Failure> {
-    let settings = session.client.settings(path).next().await?;
+    let settings = session.client.get_settings(path).await?;
     let Some(key) = key else {
         return show(session, &settings);
     };

@@ -89,7 +89,6 @@ impl PersistentWatch {
         since: Option<Index>,
         count: u64,
     ) -> Result<(), Failure> {
-        session.client.keep_watches();
         if !self.register(session, since).await? {
             self.report_gap(session).await?;
         }
@@ -112,11 +111,7 @@ impl PersistentWatch {
                         return Ok(());
                     }
                 }
-                SessionEvent::WatchOverflow { .. } => {
-                    // The server may also have refused to resume the watch.
-                    self.register(session, None).await?;
-                    self.report_gap(session).await?;
-                }
+                SessionEvent::WatchOverflow { .. } => self.report_gap(session).await?,
                 SessionEvent::Connected { resumed: false, .. } => {
                     errln!("opened a new session on {}", session.client.server());
                 }

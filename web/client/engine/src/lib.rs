@@ -13,7 +13,7 @@ use otterkeeper_protocol::client::internal::{Assembler, part_arrived, ping};
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
 use otterkeeper_protocol::internal::{Dispatcher, JobEvent, Routes, Verdict};
 use otterkeeper_protocol::recipe::{Out, Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
-use otterkeeper_protocol::request::{Acl, Error, Reply, Request};
+use otterkeeper_protocol::request::{Acl, Error, Reply, Request, WatchEvent};
 use otterkeeper_protocol::service::path;
 use otterkeeper_protocol::wire::client::{ClientFrame, ServerFrame, encode_client};
 use serde::Serialize;
@@ -28,6 +28,8 @@ enum Caller {
     Script(f64),
     /// A recipe, and its own ID for the request.
     Recipe(u64, u64),
+    /// A recipe that has ended, and cleans up.
+    Nobody,
 }
 
 #[wasm_bindgen]
@@ -67,11 +69,8 @@ impl Engine {
         seed: u64,
         acl: JsValue,
     ) -> Result<Self, JsValue> {
-        // JavaScript limits its own calls, and a recipe whose call is refused would stall.
         let config = ClientConfig {
             timeout_ms,
-            calls: u32::MAX,
-            watches: u32::MAX,
             detect_data_loss: true,
             ..ClientConfig::new(servers)
         };
@@ -131,9 +130,16 @@ impl Engine {
         self.protection.authenticate();
     }
 
-    pub fn call(&mut self, id: f64, request: JsValue) -> Result<(), JsValue> {
+    /// Returns the ID that `withdraw` takes.
+    pub fn call(&mut self, id: f64, request: JsValue) -> Result<f64, JsValue> {
         self.ask(Caller::Script(id), from_value(request)?);
-        Ok(())
+        Ok(self.last_call as f64)
+    }
+
+    /// Takes back a call. Returns whether it was still unsent.
+    pub fn withdraw(&mut self, call: f64) -> bool {
+        self.callers.remove(&(call as u64));
+        self.client.withdraw(call as u64)
     }
 
     /// Takes a frame of the current connection, or a part of one. Anything else, such as no bytes,
@@ -149,19 +155,7 @@ impl Engine {
             Ok(Some(ServerFrame::Reply { id: tag, reply })) => {
                 self.input(Input::Reply { link, tag, reply })
             }
-            Ok(Some(ServerFrame::Event(event))) => {
-                let (before, is_wanted) =
-                    (self.outputs.len(), self.client.is_for_application(&event));
-                self.input(Input::Watch { link, event });
-                // Events that the client infers from replies are only for recipes.
-                for output in self.outputs.range(before..) {
-                    if is_wanted && let Output::Event(Event::Watch(event)) = output {
-                        self.reports.push(Report::Watch {
-                            event: event.clone(),
-                        });
-                    }
-                }
-            }
+            Ok(Some(ServerFrame::Event(event))) => self.input(Input::Watch { link, event }),
             Ok(Some(ServerFrame::Bye(reason))) => self.input(Input::Ended {
                 link,
                 reason: Some(reason),
@@ -256,9 +250,11 @@ impl Engine {
         if bytes > self.request_bytes {
             return self.refuse_too_large(id, caller, bytes);
         }
-        // Only the library sends these: it must neither leave a watch behind nor fail to connect.
-        let is_retried = matches!(caller, Caller::Recipe(..))
-            || matches!(request, Request::RemoveWatches { .. } | Request::WhoAmI);
+        if let Caller::Recipe(recipe, _) = caller {
+            self.routes.note(recipe, &request);
+        }
+        // Only the library asks who it is, and it must not fail to connect.
+        let is_retried = !matches!(caller, Caller::Script(_)) || request == Request::WhoAmI;
         self.callers.insert(id, caller);
         if is_retried {
             let mut outputs = Vec::new();
@@ -291,6 +287,7 @@ impl Engine {
                 self.outputs
                     .push_back(Output::Event(Event::Done { id, outcome }));
             }
+            Caller::Nobody => {}
         }
     }
 
@@ -305,13 +302,16 @@ impl Engine {
                     runner.handle(&Event::Done { id, outcome }, out)
                 });
             }
+            Caller::Nobody => {}
         }
         None
     }
 
     fn publish(&mut self, event: Event) -> Option<Report> {
         let receivers = match &event {
-            Event::Watch(event) => self.routes.receivers(event),
+            Event::Watch(WatchEvent { path, .. }) | Event::Missed { path } => {
+                self.routes.receivers(path)
+            }
             _ => self.recipes.keys().copied().collect(),
         };
         for id in receivers {
@@ -325,9 +325,17 @@ impl Engine {
                 reason: reason.map(|it| format!("{it:?}")),
             },
             Event::Expired { .. } => Report::Expired,
-            Event::Missed { path } => Report::Missed { path },
             _ => return None,
         })
+    }
+
+    fn remove(&mut self, id: u64) {
+        self.recipes.remove(&id);
+        if let Some((path, mode)) = self.routes.remove(id)
+            && let Some(removal) = self.client.release_watch(path, mode)
+        {
+            self.ask(Caller::Nobody, removal);
+        }
     }
 
     fn dispatch(
@@ -376,10 +384,7 @@ impl Engine {
             match (&mut update, cause) {
                 (Update::Failed { error }, Some(why)) => error.message = why,
                 (Update::Held { name, .. }, _) if let Some(path) = &znode => name.clone_from(path),
-                (Update::Ended, _) => {
-                    self.recipes.remove(&id);
-                    self.routes.remove(id);
-                }
+                (Update::Ended, _) => self.remove(id),
                 _ => {}
             }
             let id = receiver as f64;

@@ -3,14 +3,16 @@
 use bytes::Bytes;
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::internal::{
-    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subtree, SubtreeEvent,
+    Dispatcher, JobEvent, LeaderEvent, LeaderWatcher, Subscription, SubscriptionEvent, Subtree,
+    SubtreeEvent,
 };
+use otterkeeper_protocol::recipe::cache::{Cache, CacheEvent, TreeChange};
 use otterkeeper_protocol::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
 use otterkeeper_protocol::recipe::queue::{Producer, ProducerEvent};
 use otterkeeper_protocol::recipe::settings::{self, Reader, SettingsEvent, Writer, Written};
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
-use otterkeeper_protocol::request::Error;
+use otterkeeper_protocol::request::{Error, WatchMode};
 use serde::Deserialize;
 
 use crate::report::Update;
@@ -20,14 +22,19 @@ use crate::report::Update;
 pub(crate) enum Spec {
     Lock {
         shared: bool,
+        limit: u32,
         temporary: bool,
         waits: bool,
         name: String,
     },
     Join {
         data: Bytes,
+        /// Whether the program has been a member before.
+        again: bool,
     },
     Members,
+    Watch(WatchMode),
+    Cache,
     Put {
         /// Each value with its priority.
         values: Vec<(u16, Bytes)>,
@@ -38,6 +45,7 @@ pub(crate) enum Spec {
     EnsurePath,
     DeleteTree,
     Config,
+    WatchConfig,
     Update {
         version: Option<i32>,
         values: Vec<(String, Option<Bytes>)>,
@@ -48,6 +56,8 @@ pub(crate) enum AnyRecipe {
     Lock(Lock),
     Member(Member),
     Group(GroupWatcher),
+    Watch(Subscription),
+    Cache(Cache),
     Producer(Producer),
     Queue(Box<Dispatcher>),
     Leader(LeaderWatcher),
@@ -62,6 +72,8 @@ macro_rules! each {
             AnyRecipe::Lock($it) => $body,
             AnyRecipe::Member($it) => $body,
             AnyRecipe::Group($it) => $body,
+            AnyRecipe::Watch($it) => $body,
+            AnyRecipe::Cache($it) => $body,
             AnyRecipe::Producer($it) => $body,
             AnyRecipe::Queue($it) => $body,
             AnyRecipe::Leader($it) => $body,
@@ -77,21 +89,25 @@ impl AnyRecipe {
         match spec {
             Spec::Lock {
                 shared,
+                limit,
                 temporary,
                 name,
                 ..
             } => {
                 let kind = if *shared { Kind::Read } else { Kind::Exclusive };
-                Self::Lock(Lock::new(path, kind, unique, name.clone().into()).temporary(*temporary))
+                let lock = Lock::new(path, kind, unique, name.clone().into());
+                Self::Lock(lock.limit(*limit).temporary(*temporary))
             }
-            Spec::Join { data } => Self::Member(Member::new(path, unique, data.clone())),
+            Spec::Join { data, .. } => Self::Member(Member::new(path, unique, data.clone())),
             Spec::Members => Self::Group(GroupWatcher::new(path)),
+            Spec::Watch(mode) => Self::Watch(Subscription::new(path, *mode)),
+            Spec::Cache => Self::Cache(Cache::new(path)),
             Spec::Put { .. } => Self::Producer(Producer::new(path)),
             Spec::Queue => Self::Queue(Box::new(Dispatcher::new(path, unique))),
             Spec::Leader => Self::Leader(LeaderWatcher::new(path, false)),
             Spec::WatchLeader => Self::Leader(LeaderWatcher::new(path, true)),
             Spec::EnsurePath | Spec::DeleteTree => Self::Subtree(Subtree::new(path)),
-            Spec::Config => Self::Reader(Reader::new(path)),
+            Spec::Config | Spec::WatchConfig => Self::Reader(Reader::new(path)),
             Spec::Update { .. } => Self::Writer(Writer::new(path, unique)),
         }
     }
@@ -102,12 +118,18 @@ impl AnyRecipe {
                 translated(out, |out| it.try_acquire(out))
             }
             (Self::Lock(it), _) => translated(out, |out| it.acquire(out)),
+            (Self::Member(member), Spec::Join { again: true, .. }) => {
+                translated(out, |out| member.rejoin(out))
+            }
+            (Self::Watch(watch), _) => translated(out, |out| watch.start(out)),
+            (Self::Cache(cache), _) => translated(out, |out| cache.follow(out)),
             (Self::Member(it), _) => translated(out, |out| it.join(out)),
             (Self::Group(it), _) => translated(out, |out| it.call(out)),
             (Self::Queue(_), _) => {}
             (Self::Leader(it), _) => translated(out, |out| it.start(out)),
             (Self::Subtree(it), Spec::DeleteTree) => translated(out, |out| it.delete(out)),
             (Self::Subtree(it), _) => translated(out, |out| it.create(out)),
+            (Self::Reader(reader), Spec::Config) => translated(out, |out| reader.load(out)),
             (Self::Reader(it), _) => translated(out, |out| it.read(out)),
             (Self::Producer(it), Spec::Put { values }) => {
                 translated(out, |out| it.put_all(values.into_iter(), out))
@@ -137,10 +159,11 @@ impl AnyRecipe {
 
     /// Why the recipe has failed, if the server was not the cause.
     pub(crate) fn refusal(&self) -> Option<&'static str> {
-        let Self::Writer(writer) = self else {
-            return None;
-        };
-        writer.refusal()
+        match self {
+            Self::Lock(lock) => lock.refusal(),
+            Self::Writer(writer) => writer.refusal(),
+            _ => None,
+        }
     }
 
     /// Releases what the recipe holds or waits for.
@@ -162,7 +185,15 @@ impl Recipe for AnyRecipe {
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<Update>) {
+        let before = out.events.len();
         each!(self, it => translated(out, |out| it.handle(event, out)));
+        // Only the cache itself knows what it has loaded.
+        if let (Self::Cache(cache), Some(Update::Done)) = (&*self, out.events.get(before)) {
+            let znodes = cache.znodes().iter();
+            let znodes = znodes.map(|(path, znode)| (path.clone(), znode.data.clone(), znode.stat));
+            let znodes = znodes.collect();
+            out.events[before] = Update::Znodes { znodes };
+        }
     }
 
     fn watched_paths(&self) -> Option<Vec<String>> {
@@ -300,6 +331,31 @@ impl Translate for Written {
             Self::Done { version } => Update::Written { version },
             Self::Outdated { .. } => Error::BadVersion.into(),
             Self::Unknown => Error::OutcomeUnknown.into(),
+            Self::Failed(error) => error.into(),
+        })
+    }
+}
+
+impl Translate for SubscriptionEvent {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Self::Ready => Update::Done,
+            Self::Changed(event) => Update::Watch { event },
+            Self::Overflow => Update::Overflow,
+            Self::Failed(error) => error.into(),
+        })
+    }
+}
+
+impl Translate for CacheEvent {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Self::Loaded => Update::Done,
+            Self::Change(TreeChange::Added(path, znode) | TreeChange::Changed(path, znode)) => {
+                let znodes = vec![(path, znode.data, znode.stat)];
+                Update::Znodes { znodes }
+            }
+            Self::Change(TreeChange::Removed(path, _)) => Update::Removed { path },
             Self::Failed(error) => error.into(),
         })
     }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};
 use otterkeeper_protocol::client::Outcome;
 use otterkeeper_protocol::internal::{first_failure, no_room_for_claims};
-use otterkeeper_protocol::request::{Error, Response, WatchEvent};
+use otterkeeper_protocol::request::{Error, Response, Stat, WatchEvent};
 use serde::Serialize;
 
 /// IDs are doubles, because they become plain numbers in JavaScript and never wrap.
@@ -18,8 +18,6 @@ pub(crate) enum Report {
     Disconnected { reason: Option<String> },
     Expired,
     Fatal { reason: &'static str },
-    Watch { event: WatchEvent },
-    Missed { path: String },
     Done { id: f64, response: Response },
     Failed { id: f64, error: Failure },
     Recipe { id: f64, update: Update },
@@ -47,11 +45,22 @@ pub(crate) enum Update {
         name: String,
     },
     Members {
-        members: Vec<(String, Bytes, Index)>,
+        members: Vec<(String, Bytes, u64)>,
     },
     Config {
         version: i32,
         values: Vec<(String, Bytes)>,
+    },
+    Watch {
+        event: WatchEvent,
+    },
+    Overflow,
+    /// Znodes of a cache that were added or changed: all of them at first, and then each by itself.
+    Znodes {
+        znodes: Vec<(String, Bytes, Stat)>,
+    },
+    Removed {
+        path: String,
     },
     Written {
         version: i32,

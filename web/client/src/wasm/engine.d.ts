@@ -1,6 +1,6 @@
 // The module that the build makes from the `engine` crate.
 
-import type { Failure, RawAcl, RawEvent, Response, Update, Verdict } from "../messages.js";
+import type { Failure, RawAcl, Response, Update, Verdict } from "../messages.js";
 
 export type Report =
   | { type: "open"; server: number }
@@ -9,8 +9,6 @@ export type Report =
   | { type: "connected"; server: number; session: bigint }
   | { type: "disconnected"; reason?: string }
   | { type: "fatal"; reason: string }
-  | { type: "watch"; event: RawEvent }
-  | { type: "missed"; path: string }
   | { type: "done"; id: number; response: Response }
   | { type: "failed"; id: number; error: Failure }
   | { type: "recipe"; id: number; update: Update };
@@ -26,7 +24,8 @@ export class Engine {
   wake(): void;
   ping(): void;
   authenticated(): void;
-  call(id: number, request: unknown): void;
+  call(id: number, request: unknown): number;
+  withdraw(call: number): boolean;
   receive(frame: Uint8Array): void;
   start(id: number, path: string, spec: unknown): void;
   stop(id: number): void;

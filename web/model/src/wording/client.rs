@@ -132,9 +132,9 @@ fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
         },
         RecipeEvent::Directory { path, event } => match event {
             DirectoryEvent::All(seats) => (path, "roll-present", seats.len() as i64),
-            DirectoryEvent::Came(seat) => (path, "service-came", seat.token.0.cast_signed()),
-            DirectoryEvent::Changed(seat) => (path, "service-changed", seat.token.0.cast_signed()),
-            DirectoryEvent::Went(seat) => (path, "service-went", seat.token.0.cast_signed()),
+            DirectoryEvent::Came(seat) => (path, "service-came", seat.token.cast_signed()),
+            DirectoryEvent::Changed(seat) => (path, "service-changed", seat.token.cast_signed()),
+            DirectoryEvent::Went(seat) => (path, "service-went", seat.token.cast_signed()),
             DirectoryEvent::Failed(_) => (path, "recipe-failed", 0),
         },
     }

@@ -4,13 +4,13 @@ use super::*;
 use crate::request::{CreateMode, WatchKind};
 
 impl Bench {
-    fn call_for_recipe(&mut self, id: u64, request: Request) {
+    pub(super) fn call_for_recipe(&mut self, id: u64, request: Request) {
         self.client
             .call_for_recipe(self.now, id, request, &mut self.out);
     }
 
     /// Answers the only request in flight, and returns it.
-    fn answer_next(&mut self, result: Result<Response, Error>) -> Request {
+    pub(super) fn answer_next(&mut self, result: Result<Response, Error>) -> Request {
         let [(tag, request)] = self.sent().try_into().expect("one request");
         self.answer(tag, 11, result);
         request
@@ -30,7 +30,7 @@ fn answered(result: Result<Response, Error>) -> Outcome {
     Outcome::Answered(Reply { zxid, result })
 }
 
-fn add_watch() -> Request {
+pub(super) fn add_watch() -> Request {
     Request::AddWatch {
         path: "/q".into(),
         mode: WatchMode::Recursive,
@@ -132,4 +132,14 @@ fn a_recipes_persistent_watch_is_not_the_applications() {
     bench.call(2, add_watch());
     bench.answer_next(watching());
     assert!(bench.client.is_for_application(&event));
+}
+
+#[test]
+fn a_recipes_ping_is_a_pause() {
+    let mut bench = Bench::attached();
+    bench.call_for_recipe(1, Request::Ping);
+    assert_eq!(bench.sent(), []);
+    bench.wake();
+    assert_eq!(bench.answer_next(Ok(Response::Pong)), Request::Ping);
+    assert_eq!(bench.outcomes(), [answered(Ok(Response::Pong))]);
 }

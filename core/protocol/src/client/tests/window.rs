@@ -60,3 +60,20 @@ fn a_repeated_write_that_finds_its_session_gone_may_have_been_executed() {
         assert_eq!(bench.events().pop(), Some(Event::Done { id: 1, outcome }));
     }
 }
+
+#[test]
+fn a_burst_waits_its_turn_and_can_be_withdrawn() {
+    let mut bench = Bench::attached();
+    let request = |id: u64| read(ReadKind::Data, &format!("/{id}"), false);
+    for id in 0..1_003 {
+        bench.call(id, request(id));
+    }
+    let sent = bench.sent();
+    assert_eq!((sent.len(), bench.events()), (1_000, vec![]));
+    assert!(!bench.client.withdraw(999) && bench.client.withdraw(1_001));
+    for (tag, _) in &sent[..3] {
+        bench.answer(*tag, 11, Err(Error::NoNode));
+    }
+    let later = bench.sent().into_iter().map(|(_, request)| request);
+    assert_eq!(Vec::from_iter(later), [request(1_000), request(1_002)]);
+}

@@ -249,7 +249,7 @@ impl Client {
     }
 
     /// The members of a group, as the client's group watcher sees them.
-    pub(crate) fn present(&self, path: &str) -> impl Iterator<Item = &GroupMember> {
+    pub(crate) fn present(&self, path: &str) -> impl Iterator<Item = GroupMember> {
         self.recipes.present(path)
     }
 
@@ -621,6 +621,7 @@ impl Client {
                 self.conn = None;
                 self.pending.clear();
                 self.watches.clear();
+                self.persistent.clear();
                 self.forget_session();
                 if self.worker.is_some() {
                     self.begin_anew(context);
@@ -678,7 +679,6 @@ impl Client {
 
     fn forget_session(&mut self) {
         self.contact = None;
-        self.persistent.clear();
         if let Some(worker) = &mut self.worker {
             worker.forget_session();
         }

@@ -27,10 +27,21 @@ use crate::sim::verify::oracle::{Verdict, broken};
 pub(crate) const JOBS: &str = "/jobs";
 /// A queue that nobody takes from.
 pub(crate) const RESULTS: &str = "/results";
-/// The lock that the contenders want, and in which way each does.
+/// The lock that the contenders want, and the kind and limit of each.
 pub(crate) const LOCK: &str = "/turn";
-const KINDS: [Kind; 4] = [Kind::Exclusive, Kind::Read, Kind::Exclusive, Kind::Read];
-const CONTENDERS: usize = KINDS.len();
+const DEMANDS: [Demand; 8] = [
+    (Kind::Exclusive, 3),
+    (Kind::Exclusive, 3),
+    (Kind::Exclusive, 3),
+    (Kind::Exclusive, 2),
+    (Kind::Exclusive, 1),
+    (Kind::Read, 1),
+    (Kind::Exclusive, 1),
+    (Kind::Read, 1),
+];
+const CONTENDERS: usize = DEMANDS.len();
+
+pub(crate) type Demand = (Kind, u32);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Who {
@@ -101,7 +112,10 @@ impl WorkerPool {
             dispatcher.omits_receipts = Flaw::VerdictByName.is(flaw);
             dispatcher
         };
-        let lock = |place: usize| Lock::new(LOCK, KINDS[place], unique(place), Bytes::new());
+        let lock = |place: usize| {
+            let (kind, limit) = DEMANDS[place];
+            Lock::new(LOCK, kind, unique(place), Bytes::new()).limit(limit)
+        };
         let supplier = |queue: &&'static str| Supplier {
             producer: Producer::new(queue),
             queue,
@@ -146,10 +160,10 @@ impl WorkerPool {
         self.contend(place, Lock::release)
     }
 
-    /// The kind and the token of each contender that holds the lock.
-    pub(crate) fn holders(&self) -> impl Iterator<Item = (Kind, Index)> {
+    /// The demand and the token of each contender that holds the lock.
+    pub(crate) fn holders(&self) -> impl Iterator<Item = (Demand, Index)> {
         let holders = self.holders.iter();
-        holders.map(|(place, token)| (KINDS[*place], *token))
+        holders.map(|(place, token)| (DEMANDS[*place], *token))
     }
 
     /// The entry and the token of each job that has no verdict yet.
@@ -270,11 +284,8 @@ impl WorkerPool {
         for event in run(&mut self.contenders[place], act, who, &mut self.requests) {
             match event {
                 LockEvent::Acquired { token } => {
-                    if self
-                        .holders()
-                        .any(|(kind, _)| conflicts(kind, KINDS[place]))
-                    {
-                        let text = String::from("two recipes of one session hold the lock");
+                    if !may_share(DEMANDS[place], self.holders().map(|(demand, _)| demand)) {
+                        let text = String::from("too many recipes of one session hold the lock");
                         return broken(Property::OneHolder, text);
                     }
                     self.grant(token)?;
@@ -360,9 +371,11 @@ impl Clone for Box<dyn HostedPool> {
     }
 }
 
-/// Whether two contenders must not hold the lock together.
-pub(crate) fn conflicts(one: Kind, other: Kind) -> bool {
-    one != Kind::Read || other != Kind::Read
+/// Whether a contender may hold the lock together with all of these.
+pub(crate) fn may_share(own: Demand, others: impl Iterator<Item = Demand>) -> bool {
+    let all = Vec::from_iter(others.chain([own]));
+    all.iter().all(|(kind, _)| *kind == Kind::Read)
+        || all.iter().all(|(_, limit)| all.len() <= *limit as usize)
 }
 
 /// Calls a recipe, queues its requests, and returns its events.

@@ -67,7 +67,7 @@ pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
             show(session, entry.value(), about)?;
             return finish(entry, &mut signals).await;
         }
-        let lease = (!args.warn).then(|| session.client.lease());
+        let lease = (!args.warn).then(|| entry.lease());
         if let Err(undone) = work(&args.command, args.job, lease, &mut entry, &mut signals).await {
             let outcome = put_back(entry, args.set_aside && undone.has_failed).await?;
             let program = args.command[0].to_string_lossy();

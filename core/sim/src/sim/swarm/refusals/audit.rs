@@ -19,7 +19,7 @@ use crate::recipe::lock::Kind;
 use crate::request::{Change, Error, Op, Response};
 use crate::service::command::{LogCommand, WriteRequest};
 use crate::sim::verify::oracle::{Verdict, broken};
-use crate::sim::workload::worker_pool::{LOCK, WorkerPool, conflicts};
+use crate::sim::workload::worker_pool::{LOCK, WorkerPool, may_share};
 use crate::sim::{CallEnd, ClientView, Property, Sim};
 use crate::wire::decode_log_command;
 
@@ -183,25 +183,25 @@ impl Audit {
         Ok(())
     }
 
-    /// No earlier contender of any client is in a holder's way, whether or not it knows yet that
-    /// the lock is its own.
+    /// The earlier contenders of all clients are not in a holder's way, whether or not they
+    /// know yet that they hold the lock.
     fn check_holders(&self, client: &ClientView, pool: &WorkerPool) -> Verdict {
-        for (kind, token) in pool.holders() {
+        let demand_of = |path: &str| {
+            if path.contains("__rlock__") {
+                return (Kind::Read, 1);
+            }
+            let limit = (2..=3).find(|limit| path.contains(&format!("__limit{limit}__")));
+            (Kind::Exclusive, limit.unwrap_or(1))
+        };
+        for (demand, token) in pool.holders() {
             let from_lock = self.znodes.range::<str, _>((Excluded(LOCK), Unbounded));
-            for (path, made) in from_lock.take_while(|(path, _)| path.starts_with(LOCK)) {
-                let is_reader = path.contains("__rlock__");
-                let other = if is_reader {
-                    Kind::Read
-                } else {
-                    Kind::Exclusive
-                };
-                if *made < token && conflicts(kind, other) {
-                    let id = client.id.0;
-                    let text = format!(
-                        "client {id} holds the lock with token {token}, but {path} has {made}"
-                    );
-                    return broken(Property::OneHolder, text);
-                }
+            let contenders = from_lock.take_while(|(path, _)| path.starts_with(LOCK));
+            let earlier = contenders.filter(|(_, made)| **made < token);
+            if !may_share(demand, earlier.clone().map(|(path, _)| demand_of(path))) {
+                let (id, earlier) = (client.id.0, Vec::from_iter(earlier));
+                let text =
+                    format!("client {id} holds the lock with token {token}, after {earlier:?}");
+                return broken(Property::OneHolder, text);
             }
         }
         Ok(())

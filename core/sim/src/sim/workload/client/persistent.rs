@@ -167,6 +167,8 @@ impl PersistentWatches {
             (Request::AddWatch { .. } | Request::SetWatches(_), result) => match result {
                 Ok(Response::Watching { complete }) => watch.answered(reply.zxid, *complete)?,
                 Ok(Response::WatchesSet { complete }) => watch.answered(reply.zxid, *complete)?,
+                // The connection ends next, and the client restores the watch, also in a new session.
+                Err(Error::SessionExpired | Error::SessionMoved) => return Ok(()),
                 _ => self.watch = None,
             },
             // A request that is repeated on a new connection comes before the registration.
