@@ -29,6 +29,7 @@ mod recipes;
 mod refusals;
 mod reload;
 mod rust_client;
+mod services;
 mod shipped;
 mod slow_members;
 mod slow_replies;

@@ -15,14 +15,14 @@ use super::guards::{run, wait_for_children};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-fn options(cluster: &Cluster) -> ConnectOptions {
+pub(super) fn options(cluster: &Cluster) -> ConnectOptions {
     ConnectOptions::new(cluster.servers().split(','))
         .tls(cluster.credentials().tls())
         .session_timeout(LIMIT)
         .connect_timeout(LIMIT)
 }
 
-async fn connect(cluster: &Cluster) -> Client {
+pub(super) async fn connect(cluster: &Cluster) -> Client {
     Client::connect(options(cluster)).await.unwrap()
 }
 
@@ -34,7 +34,7 @@ async fn fill(client: &Client, jobs: usize) -> Vec<String> {
     names
 }
 
-async fn wait_for_watches(cluster: &Cluster, count: u64) {
+pub(super) async fn wait_for_watches(cluster: &Cluster, count: u64) {
     let watches = async || metric(&cluster.member(0).http, "watches");
     wait_until_async("watches", watches, |it| *it == Some(count)).await;
 }

@@ -13,7 +13,7 @@ use std::process::{ChildStdin, ChildStdout, Stdio};
 use bytes::Bytes;
 use otterkeeper_client::recipe::barrier::{DoubleBarrier, DoubleBarrierEvent};
 use otterkeeper_client::recipe::lock::{Kind, Lock};
-use otterkeeper_client::{Client, ConnectOptions, LockEvent, Running, unique};
+use otterkeeper_client::{Client, ConnectOptions, LockEvent, LockOptions, Running, unique};
 use otterkeeper_tests::process::{Cluster, Process, WAIT_TIMEOUT};
 use tokio::time::timeout;
 
@@ -197,6 +197,15 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         }
         kazoo.release(recipe, "/lock");
     }
+
+    // To kazoo, a semaphore's holder is an ordinary one, and kazoo's counts as a limit of 1.
+    let permit = || client.try_lock("/lock", LockOptions::new("").limit(3));
+    let held = permit().await.unwrap().expect("it is free");
+    assert!(!kazoo.acquires("Lock", "/lock", time_for(false)));
+    held.release().await.unwrap();
+    assert!(kazoo.acquires("Lock", "/lock", WAIT_TIMEOUT));
+    assert!(permit().await.unwrap().is_none());
+    kazoo.release("Lock", "/lock");
 
     // kazoo's party leaves as soon as it has entered, and takes `ready` with it.
     for _ in 0..5 {

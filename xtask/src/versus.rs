@@ -70,7 +70,7 @@ pub(crate) struct Args {
     /// Instead measures large trees of several shapes on a real disk: speed, memory, restarts and backups (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     large: bool,
-    /// Instead measures queues, locks and settings with our clients and with Curator (Linux)
+    /// Instead measures queues, locks, caches and settings with our clients and with Curator (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     recipes: bool,
     /// Instead measures lists, transactions and large values from clients that wait for each

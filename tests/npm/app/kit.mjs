@@ -129,7 +129,7 @@ simulated("recipes inherit an ACL, even one that is masked", async (ann, strange
 });
 
 simulated(
-  "watches are shared, and outlive their session with an overflow",
+  "watches are shared, and miss nothing when their session expires",
   async (a, b, cluster) => {
     const [events, other, status] = [await a.watch("/w"), await a.watch("/w"), a.status()];
     other.close();
@@ -137,7 +137,6 @@ simulated(
     await b.create("/w");
     assert.equal((await next(events)).type, "created");
     await cluster.expire(a);
-    assert.deepEqual(await next(events), { type: "overflow", path: "/w" });
     await b.delete("/w");
     assert.equal((await next(events)).type, "deleted");
     while ((await next(status)).type !== "expired");
@@ -145,6 +144,45 @@ simulated(
     assert.ok((await events.next()).done);
   },
 );
+
+simulated("a cache reports exactly the changes to its znodes", async (a, b, cluster) => {
+  await b.ensurePath("/t/old/leaf");
+  const cache = await a.cache("/t");
+  assert.deepEqual([...cache.znodes.keys()], ["/t", "/t/old", "/t/old/leaf"]);
+  const changes = cache.changes();
+  const described = async () => Object.values(await next(changes)).slice(0, 2).join(" ");
+  await cluster.expire(a);
+  await b.create("/t/new", "1");
+  assert.equal(await described(), "added /t/new");
+  await b.set("/t/new", "2");
+  assert.deepEqual([await described(), cache.znodes.get("/t/new").text], ["changed /t/new", "2"]);
+  await b.deleteTree("/t/old");
+  assert.deepEqual([await described(), await described()], ["removed /t/old/leaf", "removed /t/old"]);
+  cache.close();
+  assert.ok((await changes.next()).done);
+});
+
+simulated("a semaphore has as many holders as its limit", async (a, b, { clock }) => {
+  let [holders, most] = [0, 0];
+  const work = async () => {
+    most = Math.max(most, ++holders);
+    await clock.sleep(500);
+    holders--;
+  };
+  await Promise.all(times(10, (index) => [a, b][index % 2].lock("/s", work, { limit: 3 })));
+  assert.equal(most, 3);
+  await assert.rejects(a.lock("/s", work, { limit: 0 }), RangeError);
+  await assert.rejects(a.lock("/s", work, { limit: 2, shared: true }), /cannot have a limit/);
+});
+
+simulated("a call that times out before it is sent says so, and stays unsent", async (a, b, cluster) => {
+  cluster.disconnect(a);
+  await cluster.advance(6000);
+  await assert.rejects(a.create("/late"), { code: "NOT_SENT" });
+  cluster.reconnect(a);
+  await a.lock("/l", () => {});
+  assert.equal(await b.exists("/late", latest), undefined);
+});
 
 simulated("a watch overflows on a server that lacks its history", async (a, b, cluster) => {
   const events = await a.watch("/w", { recursive: true });

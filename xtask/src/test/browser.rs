@@ -77,8 +77,10 @@ pub(super) fn runtimes(run: &Run) -> Result<()> {
 /// Tests the npm package outside of the checkout: in Node, Chromium and these other runtimes.
 fn npm_package(run: &Run, what: &str, others: &[PathBuf]) -> Result<()> {
     let server = &run.builds.runner()?.server;
+    let samples = run.builds.sample()?;
     let step = node_tests(what, &install::supported_node()?, "tests/npm/package.mjs")
-        .env("OTTERKEEPER_SAMPLE", run.builds.sample()?)
+        .env("OTTERKEEPER_SAMPLE", samples.join("getting_started"))
+        .env("OTTERKEEPER_ACTOR", samples.join("actor"))
         .env("OTTERKEEPER_OLD_MANUAL", run.builds.last_checkout()?)
         .env("OTTERKEEPER_RUNTIMES", std::env::join_paths(others)?);
     run_node(run, npm::with_tools(step, run.builds.npm()?, server)?);

@@ -153,16 +153,16 @@ fn run_with_profile(report: &Report, step: Step, profile: &str) {
     });
 }
 
-/// Builds the Rust program of the getting-started guide.
+/// Builds the Rust programs that the npm package's tests run, and returns their folder.
 pub(super) fn sample() -> Result<PathBuf> {
     Step::cargo(
-        "build the Rust sample",
-        &["build", "--example=getting_started"],
+        "build the Rust samples",
+        &["build", "--example=getting_started", "--example=actor"],
     )
     .args(&WORKSPACE)
     .args(&[PROFILE])
     .run()?;
-    Ok(crate::target("fresh/examples/getting_started"))
+    Ok(crate::target("fresh/examples"))
 }
 
 /// Saves the line of JSON that a step prints among its messages.

@@ -8,6 +8,8 @@ use std::thread;
 
 use anyhow::{Context, Result, ensure};
 
+use super::observe::memory;
+
 const ANSWER_LIMIT: Duration = Duration::from_secs(120);
 
 /// A running load, which is killed when it is dropped.
@@ -41,6 +43,11 @@ impl Program {
     pub(super) fn ask(&mut self) -> Result<f64> {
         let line = self.answer("")?;
         line.parse().context(line)
+    }
+
+    /// In MiB.
+    pub(super) fn peak_memory(&self) -> f64 {
+        memory(&[self.child.id().to_string()], "VmHWM:")
     }
 
     /// The kernel's count, over all of the program's connections.

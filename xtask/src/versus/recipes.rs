@@ -1,4 +1,4 @@
-//! `cargo xtask versus --recipes`: queues, locks and settings, with our clients and with Curator.
+//! `cargo xtask versus --recipes`: queues, locks, caches and settings, with our clients and with Curator.
 
 mod program;
 
@@ -9,6 +9,7 @@ use std::{fs, thread};
 use anyhow::{Result, ensure};
 
 use self::program::Library;
+use super::client::{CREATE, Client, create};
 use super::ensemble::{Ensemble, Kind};
 use super::observe::Results;
 use super::program::Program;
@@ -19,7 +20,7 @@ use crate::screen::say;
 type Load = fn(&Stage<'_>) -> Result<Results>;
 
 /// Each program is killed afterwards, so the one with the most sessions comes last.
-const LOADS: [(&str, Load); 6] = [
+const LOADS: [(&str, Load); 8] = [
     ("queue, 5 clients of 10 workers, backlog of 1,000", |it| {
         it.queue("/short queue 5 10 1000")
     }),
@@ -31,6 +32,8 @@ const LOADS: [(&str, Load); 6] = [
     }),
     ("one lock among 16 clients", |it| it.lock()),
     ("a holder crashes, with a session of 10 s", |it| it.crash()),
+    ("a cache of 10,000 znodes", |stage| stage.cache(10_000)),
+    ("a cache of 100,000 znodes", |stage| stage.cache(100_000)),
     ("a setting for 1,000 clients", |it| it.setting()),
 ];
 
@@ -144,6 +147,29 @@ impl Stage<'_> {
             "ms until the lock moves",
             start.elapsed().as_secs_f64() * 1e3,
         )])
+    }
+
+    /// The znodes have 100 B each, and are in 100 folders.
+    fn cache(&self, znodes: usize) -> Result<Results> {
+        let root = format!("/cache-{znodes}");
+        let folders = (0..100).map(|folder| format!("{root}/{folder}"));
+        let leaves = (101..znodes).map(|leaf| format!("{root}/{}/znode-{leaf}", leaf % 100));
+        let paths = [root.clone()].into_iter().chain(folders).chain(leaves);
+        let creates = paths.map(|path| create(&path, &[0; 100], 0));
+        Client::open(&self.ensemble.addresses()[0])?.stream(CREATE, creates)?;
+        let words = format!("{root} cache 0");
+        let mut fresh = self.library.start(&self.ensemble, &words)?;
+        let first = fresh.ask()?;
+        let (bytes, memory) = (fresh.received_bytes()?, fresh.peak_memory());
+        drop(fresh);
+        let mut program = self.warmed_up(&words)?;
+        let times = (0..5).map(|_| program.ask()).collect::<Result<_>>()?;
+        Ok(vec![
+            ("ms for the first load", first),
+            ("ms for a later one", median(times)),
+            ("MB received", bytes / 1e6),
+            ("peak memory of the process, MiB", memory),
+        ])
     }
 
     fn setting(&self) -> Result<Results> {

@@ -9,6 +9,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.cache.CuratorCache;
+import org.apache.curator.framework.recipes.cache.CuratorCacheListener;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.recipes.queue.QueueBuilder;
 import org.apache.curator.framework.recipes.queue.QueueConsumer;
@@ -43,6 +44,7 @@ public class Load {
                 work(writer, clients, path, Integer.parseInt(args[4]), Integer.parseInt(args[5]));
             case "lock" -> clients.forEach(it -> new Thread(() -> contend(it, path)).start());
             case "config" -> follow(writer, clients, path);
+            case "cache" -> measureCaches(writer, path);
             default -> new InterProcessMutex(clients.get(0), path).acquire();
         }
         for (var input = new Scanner(System.in); input.hasNextLine(); input.nextLine()) {
@@ -85,6 +87,22 @@ public class Load {
                 .buildPriorityQueue(workers)
                 .start();
         }
+    }
+
+    /** Loads a new cache for each line of input. */
+    static void measureCaches(CuratorFramework client, String path) throws Exception {
+        CuratorCache cache = null;
+        for (var input = new Scanner(System.in); input.hasNextLine(); input.nextLine()) {
+            if (cache != null) cache.close();
+            long start = System.nanoTime();
+            cache = CuratorCache.build(client, path);
+            var listener = CuratorCacheListener.builder().forInitialized(seen::release).build();
+            cache.listenable().addListener(listener);
+            cache.start();
+            seen.acquire();
+            System.out.println((System.nanoTime() - start) / 1e6);
+        }
+        System.exit(0);
     }
 
     static void contend(CuratorFramework client, String path) {

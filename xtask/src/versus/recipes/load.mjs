@@ -32,9 +32,12 @@ for (const client of clients) {
 const allRead = () => Promise.all(readers.map((reader) => reader.next()));
 await allRead();
 const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
+let cache;
 while (!(await lines.next()).done) {
+  cache?.close();
   const start = performance.now();
+  if (kind === "cache") cache = await writer.cache(path);
   if (kind === "config") await writer.updateConfig(path, { limit: `${done++}` }).then(allRead);
-  console.log(String(kind === "config" ? performance.now() - start : done));
+  console.log(String(kind === "config" || cache ? performance.now() - start : done));
 }
 process.exit();
