@@ -8,8 +8,9 @@ use core::mem;
 use litemap::LiteMap;
 
 use crate::base::id::Index;
-use crate::request::{EventKind, Request, SetWatches, WatchEvent, WatchKind, WatchMode};
-use crate::service::path;
+use crate::request::{
+    EventKind, Request, SetWatches, WatchEvent, WatchKind, WatchMode, covering_paths,
+};
 
 /// Approximate limit of the bytes in one request that restores watches. ZooKeeper's clients use the
 /// same one.
@@ -171,7 +172,7 @@ impl PersistentWatches {
     fn matching(&self, event: &WatchEvent) -> impl Iterator<Item = &Watch> {
         let [exact, recursive] = &self.by_mode;
         let is_recursive = event.kind != EventKind::NodeChildrenChanged && !recursive.is_empty();
-        let above = path::ancestors(&event.path).take_while(move |_| is_recursive);
+        let above = covering_paths(&event.path).take_while(move |_| is_recursive);
         let exact = exact.get(&event.path).into_iter();
         exact.chain(above.filter_map(|path| recursive.get(path)))
     }

@@ -26,6 +26,7 @@ use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::request::{
     Error, EventKind, Read, ReadKind, Request, Response, Stat, WatchEvent, WatchMode,
+    covering_paths,
 };
 use crate::service::path;
 
@@ -168,7 +169,7 @@ impl Cache {
 
     fn wants(&self, path: &str) -> bool {
         match self.mark {
-            None => path::ancestors(path).any(|ancestor| ancestor == self.root),
+            None => covering_paths(path).any(|ancestor| ancestor == self.root),
             Some(_) if path == self.root => true,
             Some(mark) => path::parent(path) == self.root && path::name(path).contains(mark),
         }

@@ -6,8 +6,7 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::request::{Request, WatchMode};
-use crate::service::path;
+use crate::request::{Request, WatchMode, covering_paths};
 
 /// Stands for all paths.
 const ANY: &str = "";
@@ -71,7 +70,7 @@ impl Routes {
     /// The recipes that get an event about this znode, in the order of their IDs.
     #[must_use]
     pub fn receivers(&self, path: &str) -> Vec<u64> {
-        let paths = path::ancestors(path).chain([ANY]);
+        let paths = covering_paths(path).chain([ANY]);
         let found = paths.filter_map(|path| self.ids.get(path));
         let mut ids: Vec<u64> = found.flatten().copied().collect();
         ids.sort_unstable();

@@ -7,8 +7,7 @@ use super::requests::{Answer, add_watch, answer};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
-use crate::request::{Error, EventKind, WatchEvent, WatchMode};
-use crate::service::path;
+use crate::request::{Error, EventKind, WatchEvent, WatchMode, covering_paths};
 
 /// An event from a [`Subscription`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -105,7 +104,7 @@ impl Steps for Subscription {
             WatchMode::Persistent => event.path == self.path,
             WatchMode::Recursive => {
                 event.kind != EventKind::NodeChildrenChanged
-                    && path::ancestors(&event.path).any(|path| path == self.path)
+                    && covering_paths(&event.path).any(|path| path == self.path)
             }
         };
         // Before an overflow, the server guesses some events, which may have been reported already.

@@ -144,11 +144,6 @@ pub fn parent(path: &str) -> &str {
     }
 }
 
-/// The path itself, its parent, and so on up to the root.
-pub fn ancestors(path: &str) -> impl Iterator<Item = &str> {
-    core::iter::successors(Some(path), |path| (*path != "/").then(|| parent(path)))
-}
-
 /// The last element: the part after the last slash.
 #[must_use]
 #[inline]

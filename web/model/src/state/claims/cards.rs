@@ -180,13 +180,15 @@ impl Model {
     }
 
     pub(crate) fn notification_text(&self, event: &WatchEvent) -> String {
+        let group = group_of_member(event);
         let key = match event.kind {
+            _ if group.is_some() => "notified-changed",
             EventKind::NodeCreated => "notified-created",
             EventKind::NodeDeleted => "notified-deleted",
             EventKind::NodeDataChanged | EventKind::NodeChildrenChanged => "notified-changed",
         };
-        self.words
-            .with(key, &args![name = self.znode_name(&event.path)])
+        let name = self.znode_name(group.unwrap_or(&event.path));
+        self.words.with(key, &args![name])
     }
 
     pub fn card(&self, guest: Guest) -> Card {
@@ -371,6 +373,12 @@ impl Model {
         };
         self.stores().into_iter().map(storage).collect()
     }
+}
+
+/// The group whose list this event changes.
+pub(super) fn group_of_member(event: &WatchEvent) -> Option<&str> {
+    let (group, name) = event.path.rsplit_once('/')?;
+    name.ends_with("__party__").then_some(group)
 }
 
 /// The queue that this event reports a new entry of.

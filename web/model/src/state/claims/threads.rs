@@ -3,7 +3,7 @@
 use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
 use otterkeeper_sim::sim::{ClientId, End, PacketBody};
 
-use super::cards::queue_of_new_entry;
+use super::cards::{group_of_member, queue_of_new_entry};
 use crate::layout::geometry::Curve;
 use crate::layout::tree::{TreeLayout, is_drawn};
 use crate::state::{Guest, Model};
@@ -80,11 +80,12 @@ impl Model {
         // A watch lives in a connection, whatever a dead or frozen client remembers.
         let is_connected =
             cluster.clients().any(|it| it.id == id && it.attached) && !self.session_left(id).1;
-        // A reader of settings has a persistent watch, and so has a consumer that waits.
+        // A reader of settings or of a group has a persistent watch, as has a consumer that waits.
         let readers = cluster.recipes(id).into_iter().filter(|it| {
             matches!(
                 (it.kind, it.status),
-                (RecipeKind::Reader, _) | (RecipeKind::Consumer, RecipeStatus::Waiting)
+                (RecipeKind::Reader | RecipeKind::Group, _)
+                    | (RecipeKind::Consumer, RecipeStatus::Waiting)
             )
         });
         let watches = cluster
@@ -95,14 +96,17 @@ impl Model {
             let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
             let rings = incoming.any(|it| match &it.body {
                 PacketBody::Watch { event, .. } => {
-                    event.path == path || queue_of_new_entry(event) == Some(path)
+                    event.path == path
+                        || queue_of_new_entry(event).or(group_of_member(event)) == Some(path)
                 }
                 _ => false,
             });
             ties.push((if rings { Tie::Rings } else { Tie::Watches }, path));
         }
         // A watch that has been renewed takes the same way.
-        let notified = self.notification(id).map(|event| event.path.as_str());
+        let notified = self
+            .notification(id)
+            .map(|event| group_of_member(event).unwrap_or(&event.path));
         let notified = notified.filter(|path| !ties.contains(&(Tie::Watches, path)));
         ties.extend(notified.map(|path| (Tie::Notified, path)));
         ties

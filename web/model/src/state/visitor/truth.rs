@@ -357,8 +357,10 @@ impl<'a> Truth<'a> {
                     client(thread.client).is_some()
                         && (sim.watches(thread.client).any(|it| it.0 == thread.path)
                             || sim.statuses(thread.client).any(|it| {
-                                matches!(it.0, RecipeKind::Reader | RecipeKind::Consumer)
-                                    && it.1 == thread.path
+                                matches!(
+                                    it.0,
+                                    RecipeKind::Reader | RecipeKind::Group | RecipeKind::Consumer
+                                ) && it.1 == thread.path
                             }))
                 }
                 // The simulator keeps no notifications. The lessons' statements cover them.
