@@ -6,6 +6,7 @@ mod bad_day;
 mod client;
 mod deployed;
 mod ensemble;
+mod interfaces;
 mod large;
 mod links;
 mod memory;
@@ -55,7 +56,7 @@ pub(crate) struct Args {
     /// Adds workloads with 90% reads
     #[arg(long)]
     mix: bool,
-    /// Measures only this system
+    /// Measures only this system. With --interfaces, `zookeeper` selects the peers
     #[arg(long, value_name = "NAME")]
     only: Option<Kind>,
     /// Measures the server packaged by `cargo xtask dist`, instead of building one
@@ -77,6 +78,10 @@ pub(crate) struct Args {
     /// reply, on a real disk (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
     traffic: bool,
+    /// Instead measures the command line and HTTP against etcd, and the Rust client against the
+    /// `zookeeper-client` crate, on loopback and with round trips of 20 ms
+    #[arg(long, group = "compared", conflicts_with = "memory")]
+    interfaces: bool,
     /// Instead counts disconnects, expired sessions and elections during stalls, slow disks,
     /// overload and crashes (Linux)
     #[arg(long, group = "compared", conflicts_with = "memory")]
@@ -94,15 +99,24 @@ pub(crate) struct Args {
     /// Measures this server, such as an earlier release, instead of building one
     #[arg(long, value_name = "FILE", conflicts_with = "packed")]
     program: Option<PathBuf>,
-    /// With --bad-day, --deployed, --large or --traffic: measures this server too, such as an
-    /// earlier release. With --recipes: this build of the Rust client's example `load`
+    /// With --bad-day, --deployed, --interfaces, --large or --traffic: measures this server too,
+    /// such as an earlier release. With --recipes: this build of the Rust client's example `load`
     #[arg(long, value_name = "FILE", requires = "compared")]
     baseline: Option<PathBuf>,
+    /// With --interfaces: the baseline's build of `client-load`. By default, both columns use this
+    /// checkout's Rust client
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "baseline",
+        requires = "interfaces"
+    )]
+    baseline_load: Option<PathBuf>,
     /// With --deployed: multiplies the size of each load, to see how memory grows
     #[arg(long, default_value_t = 1, requires = "deployed")]
     scale: usize,
-    /// With --bad-day, --deployed, --large, --recipes or --traffic: runs only the loads whose names
-    /// contain one of these strings
+    /// With --bad-day, --deployed, --interfaces, --large, --recipes or --traffic: runs only the
+    /// loads whose names contain one of these strings
     #[arg(
         long,
         value_name = "TEXT,...",
@@ -129,7 +143,7 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     };
     take(&program)?;
     let kinds = args.only.map_or(Kind::ALL.to_vec(), |kind| vec![kind]);
-    if kinds.contains(&Kind::ZooKeeper) {
+    if kinds.contains(&Kind::ZooKeeper) && !args.interfaces {
         zookeeper::install()?;
     }
     let held = if args.deployed {
@@ -140,6 +154,8 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
         recipes::measure(&kinds, args)?
     } else if args.traffic {
         traffic::measure(&kinds, args)?
+    } else if args.interfaces {
+        interfaces::measure(&kinds, args)?
     } else if args.large {
         large::measure(&kinds, args)?
     } else if args.memory {

@@ -13,11 +13,12 @@ pub(crate) type Tool = (&'static str, &'static str);
 
 pub(crate) const ACTIONLINT: Tool = ("actionlint", "actionlint=1.7");
 pub(crate) const CARGO_DENY: Tool = ("cargo-deny", "cargo-deny=0.19");
+pub(crate) const ETCD: Tool = ("etcd", "etcd");
 pub(crate) const HELM: Tool = ("helm", "kubernetes-helm=4.2");
 pub(crate) const MDBOOK: Tool = ("mdbook", "mdbook=0.5.2");
 pub(crate) const KUBERNETES: [Tool; 4] = [
     HELM,
-    ("etcd", "etcd"),
+    ETCD,
     ("kubectl", "kubernetes-client=1.34"),
     ("kube-apiserver", "kubernetes-server=1.34"),
 ];

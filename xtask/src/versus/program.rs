@@ -36,6 +36,11 @@ impl Program {
     pub(super) fn answer(&mut self, line: &str) -> Result<String> {
         let mut input = self.child.stdin.as_ref().context("the load has no input")?;
         writeln!(input, "{line}")?;
+        self.line()
+    }
+
+    /// Waits for its next line of output.
+    pub(super) fn line(&self) -> Result<String> {
         let answer = self.lines.recv_timeout(ANSWER_LIMIT);
         answer.context("the load did not answer")
     }
