@@ -88,6 +88,10 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     let report: Value = serde_json::from_str(&report).unwrap();
     assert_eq!(report["made"], 6, "{report}");
     assert_eq!(to.run(&["get", "/copy"]), "config\n");
+    to.run(&["import", "--reset-versions", "--to", "/new", path]);
+    let stat = |root| to.run(&["stat", &format!("{root}/box/n-0000000000")]);
+    let has_version_0 = |root| stat(root).contains("dataVersion = 0");
+    assert_eq!(["/copy", "/new"].map(has_version_0), [false, true]);
 }
 
 /// An export shows one moment, although a client changes two znodes together all the time.

@@ -305,9 +305,10 @@ fn a_daemon_survives_a_normal_exit() {
         return;
     }
     let bench = Bench::new();
-    let daemon = "setsid sh -c 'while echo >>$WORK_FILE; do sleep 0.05; done' &";
+    let daemon = "setsid sh -c 'while [ $((n += 1)) -lt 1200 ] && echo >>$WORK_FILE; \
+                  do sleep 0.05; done' &";
     assert_eq!(bench.run(&["lock", "a", "--", "sh", "-c", daemon]), Some(0));
-    // It ends when the folder is removed.
+    // It ends when the folder is removed, or after a minute.
     bench.goes_on();
 }
 

@@ -74,7 +74,10 @@ fn at_a_cluster() {
     // Znodes without read permission do not hide the others.
     check("create /z x", 0, "");
     check("create /c x", 0, "");
-    check("setAcl /c world:anyone:a", 0, "");
+    check("setAcl /c world:anyone:c", 0, "");
+    // Its parent's list shows that it has no children, so nothing is missing.
+    check("ls -R /", 0, "");
+    check("create /c/d x world:anyone:r", 0, "");
     let output = otterkeeper(&["ls", "-R", "/", "--server", &member.http]);
     let printed = String::from_utf8(output.stdout).expect("text");
     let complaint = String::from_utf8(output.stderr).expect("text");

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::request::{Acl, Op, Reply, Response};
+use otterkeeper_core::request::{Acl, Expected, Op, Reply, Response};
 use otterkeeper_core::wire::client::{self, ServerFrame};
 use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError, codec, format};
@@ -234,6 +234,22 @@ fn marks_of_silence_have_their_own_version() {
             &[4, 1, 1, 9],
             LogCommand::MarkHeard {
                 sessions: vec![session],
+            },
+        ),
+        (
+            &[4, 2, 1, 2, 3, 0, 1, 2, b'/', b'a', 1, 1, 11, 0],
+            LogCommand::SessionlessWrite {
+                origin: Origin {
+                    node: NodeId(1),
+                    incarnation: 2,
+                    ticket: 3,
+                },
+                ids: Vec::new(),
+                op: Op::delete("/a", -1),
+                expected: Some(Expected {
+                    czxid: epoch,
+                    pzxid: None,
+                }),
             },
         ),
     ] {

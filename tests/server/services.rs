@@ -89,6 +89,39 @@ fn a_busy_counter_wastes_few_writes_and_serves_in_turn() {
 }
 
 #[test]
+fn a_counter_waits_neither_for_a_lock_nor_for_a_client_that_may_not_delete() {
+    let cluster = Cluster::start_secure(1, "");
+    run(async {
+        let client = connect(&cluster).await;
+        let _held = client.lock("/locked", "").await.unwrap();
+        let perms = Acl::ALL - Acl::DELETE;
+        let acl = vec![Acl {
+            perms,
+            ..Acl::open()
+        }];
+        client
+            .create_with_acl("/kept", "", PERSISTENT, acl)
+            .await
+            .unwrap();
+        let add = async |path| {
+            let mut counter = client.start(Counter::new(path));
+            for _ in 0..4 {
+                counter.send(|counter, out| counter.add(1, out));
+                let event = counter.next_event().await;
+                assert!(
+                    matches!(event, Some(CounterEvent::Added { .. })),
+                    "{event:?}"
+                );
+            }
+        };
+        for path in ["/locked", "/kept"] {
+            join_all([path; 4].map(add)).await;
+            assert_eq!(client.get(path).await.unwrap().0, "16");
+        }
+    });
+}
+
+#[test]
 fn a_cache_loads_large_values_leaves_out_secrets_and_follows_changes() {
     let cluster = Cluster::start_secure(1, "memory-bytes = '128MiB'");
     run(async {
@@ -224,6 +257,54 @@ fn leading_and_working_can_be_spawned_with_closures_that_borrow() {
         while client.exists("/done").await.unwrap().is_none() {
             assert!(!task.is_finished());
             sleep(Duration::from_millis(20)).await;
+        }
+    });
+}
+
+#[test]
+fn a_burst_of_writes_is_applied_once_although_its_server_dies() {
+    let mut cluster = Cluster::start_secure(3, "");
+    run(async {
+        let client = connect(&cluster).await;
+        client.ensure_path("/burst").await.unwrap();
+        let server = client.server();
+        let own = (0..3).find(|number| cluster.member(*number).http == server);
+        let (answered, mode) = (Cell::new(0), CreateMode::PersistentSequential);
+        let creates = join_all((0..3_000).map(async |_| {
+            let path = client.create("/burst/", "", mode).await.unwrap();
+            answered.set(answered.get() + 1);
+            path
+        }));
+        let kill = async {
+            while answered.get() < 100 {
+                sleep(Duration::from_millis(1)).await;
+            }
+            cluster.kill(own.unwrap());
+        };
+        let (mut paths, ()) = tokio::join!(creates, kill);
+        paths.sort_unstable();
+        assert_eq!(
+            paths,
+            Vec::from_iter((0..3_000).map(|number| format!("/burst/{number:010}")))
+        );
+        assert_eq!(client.get_children("/burst").await.unwrap().len(), 3_000);
+        client.delete_tree("/burst").await.unwrap();
+        assert_eq!(client.exists("/burst").await, Ok(None));
+    });
+}
+
+#[test]
+fn a_plain_read_sees_another_clients_last_write() {
+    let cluster = Cluster::start(3);
+    run(async {
+        let at = |number| Client::connect(ConnectOptions::new([&cluster.member(number).http]));
+        let clients = try_join_all((0..3).map(at)).await.unwrap();
+        clients[0].ensure_path("/flag").await.unwrap();
+        for number in 0..180 {
+            let (writer, reader) = (&clients[number % 3], &clients[number / 3 % 3]);
+            let stat = writer.set("/flag", "", None).await.unwrap();
+            assert_eq!(reader.get("/flag").await.unwrap().1, stat);
+            assert_eq!(reader.local().exists("/flag").await, Ok(Some(stat)));
         }
     });
 }

@@ -17,12 +17,6 @@ pub use self::flaw::Flaw;
 /// peer and is dropped, so that counting up never overflows and every zxid fits into Java's `long`.
 pub const MAX_COUNTER: u64 = 1 << 62;
 
-/// Answers that a session keeps, so that a client which repeats a write gets the first answer. This limit and
-/// the next are constants because every replica must keep the same answers.
-pub const KEPT_REPLIES: usize = otterkeeper_protocol::internal::KEPT_REPLIES;
-/// Encoded bytes of the answers that a session keeps for repeated writes.
-pub const KEPT_REPLY_BYTES: u64 = otterkeeper_protocol::internal::KEPT_REPLY_BYTES;
-
 /// The default of [`NodeConfig::batch_wait`] on a server.
 pub const BATCH_WAIT: Span = Span::from_ms(2);
 
@@ -46,6 +40,12 @@ pub const OLDEST_LEVEL: u32 = 5;
 
 /// The feature level from which a session's silence carries over to the next leader.
 pub(crate) const SILENCE_LEVEL: u32 = 6;
+
+/// The feature level from which a session keeps more replies.
+pub(crate) const LARGE_REPLY_CACHE_LEVEL: u32 = 6;
+
+/// The feature level from which a write needs no session.
+pub(crate) const SESSIONLESS_LEVEL: u32 = 6;
 
 /// The feature level from which new sessions get passwords that a copy of the data does not repeat.
 pub(crate) const SALTED_PASSWORDS_LEVEL: u32 = 5;

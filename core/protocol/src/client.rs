@@ -19,8 +19,8 @@
 //! requests if `ClientConfig::repeat` is off. Unknown outcomes are reported before the event for the end of the
 //! connection or session.
 //!
-//! A session keeps only 32 replies of 64 KiB in total, so the client has no more writes than that
-//! in flight, and at most 1,000 requests of all kinds. Later calls wait their turn.
+//! The client has no more writes in flight than its session [keeps replies](ReplyCache), and at
+//! most 1,000 requests of all kinds. Later calls wait their turn.
 //!
 //! Persistent watches carry over into the next session. One-shot watches end with their session.
 
@@ -30,7 +30,7 @@ use alloc::vec::Vec;
 use crate::base::id::{Index, SessionId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::request::{Password, Request, WatchEvent};
+use crate::request::{Password, ReplyCache, Request, WatchEvent};
 
 mod calls;
 mod config;
@@ -44,6 +44,7 @@ mod slow_replies;
 mod tests;
 mod throttled;
 mod watches;
+mod window;
 
 /// What only Otterkeeper's own crates need.
 #[doc(hidden)]
@@ -58,6 +59,7 @@ pub use self::io::{Event, Input, Outcome, Output};
 use self::persistent::PersistentWatches;
 use self::throttled::Throttled;
 use self::watches::{Key, Watches};
+use self::window::Window;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum State {
@@ -83,6 +85,8 @@ enum Purpose {
     Resume,
     /// Repeats an authentication.
     Proof,
+    /// An empty write, which lets the session drop the replies to a burst.
+    Acknowledge,
     Call(u64),
 }
 
@@ -162,6 +166,9 @@ pub struct Client {
     throttled: Throttled,
     /// The number of the last write.
     last_number: u64,
+    /// The session may drop the replies up to this number.
+    acknowledged: u64,
+    window: Window,
     watches: Watches,
     persistent: PersistentWatches,
     data_loss: DataLoss,
@@ -210,6 +217,8 @@ impl Client {
             waiting: VecDeque::new(),
             throttled: Throttled::default(),
             last_number: 0,
+            acknowledged: 0,
+            window: Window::new(ReplyCache::SMALL),
             watches: Watches::default(),
             persistent: PersistentWatches::default(),
             data_loss: DataLoss::default(),
@@ -344,7 +353,14 @@ impl Client {
                 }
             }
             Input::Ended { link, reason } if self.is_open(link) => self.lost(now, reason, out),
-            Input::Reply { .. } | Input::Watch { .. } | Input::Ended { .. } => {}
+            Input::ReplyCache { link, cache } if self.is_open(link) && self.is_attached() => {
+                self.window.cache = cache;
+                self.send_waiting(now, out);
+            }
+            Input::Reply { .. }
+            | Input::Watch { .. }
+            | Input::Ended { .. }
+            | Input::ReplyCache { .. } => {}
             Input::Wake => self.wake(now, out),
             Input::Move => self.hang_up(now, out),
             Input::Stop => {

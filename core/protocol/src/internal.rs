@@ -10,5 +10,5 @@ pub use crate::recipe::leader::{LeaderEvent, LeaderWatcher};
 pub use crate::recipe::requests::first_failure;
 pub use crate::recipe::routes::Routes;
 pub use crate::recipe::subscription::{Subscription, SubscriptionEvent};
-pub use crate::recipe::subtree::{Subtree, SubtreeEvent};
-pub use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, reply_bytes};
+pub use crate::recipe::subtree::{Edit, Found, Subtree, SubtreeEvent, Walk};
+pub use crate::request::reply_cache::reply_bytes;

@@ -22,8 +22,9 @@ mod znode;
 pub use cursor::WatchCursor;
 pub use error::Error;
 pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Subject};
-pub use node_request::{Batch, NodeRequest, Query};
+pub use node_request::{Batch, Expected, NodeRequest, Query};
 pub use op::Op;
+pub use reply_cache::ReplyCache;
 pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
 
 /// A request on a client connection. The first request on each connection is `Connect`.
@@ -121,8 +122,8 @@ impl Request {
 /// A write with a sequence number, which makes it safe to retry. A client that loses its connection before the reply
 /// arrives resends the write and receives the original reply.
 ///
-/// A session caches the replies to its most recent writes (`config::KEPT_REPLIES`). If the reply has been evicted, a
-/// retry fails with [`Error::OutcomeUnknown`].
+/// A session caches the replies to its most recent writes ([`ReplyCache`]). If the reply has been
+/// evicted, a retry fails with [`Error::OutcomeUnknown`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Once {
     /// The sequence number, which must be higher than that of any earlier write in this session.

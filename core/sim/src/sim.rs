@@ -70,6 +70,7 @@ use crate::node::{NodeOutput, View};
 use crate::raft::note::Role;
 use crate::recipe::group::GroupMember;
 use crate::recipe::{RecipeKind, RecipeStatus};
+use crate::request::Response;
 use crate::trace::{CallTrace, TraceStep};
 
 /// Events kept for `take_events`.
@@ -566,7 +567,7 @@ impl Sim {
                 match self.contender(id) {
                     Some(place) => self.run_contender(place, Some(flight.body)),
                     None if id == guests::GUEST => self.for_guests.push(flight.body),
-                    None => self.with_client(id, |it, context| it.arrive(context, flight.body)),
+                    None => self.arrive_at_client(id, flight),
                 }
             }
         }
@@ -583,6 +584,25 @@ impl Sim {
             at_per_mille: (at * 1_000 / way) as u32,
             body: flight.body,
             why,
+        });
+    }
+
+    /// As a server does, a member follows its reply to a connect with the size of the reply cache.
+    fn arrive_at_client(&mut self, id: ClientId, flight: Packet) {
+        let announced = match (flight.from, &flight.body) {
+            (End::Node(node), PacketBody::Reply { conn, reply, .. })
+                if matches!(reply.result, Ok(Response::Connected { .. })) =>
+            {
+                self.node(node)
+                    .map(|view| (*conn, view.machine().reply_cache()))
+            }
+            _ => None,
+        };
+        self.with_client(id, |client, context| {
+            client.arrive(context, flight.body)?;
+            announced.map_or(Ok(()), |(conn, cache)| {
+                client.announce(context, conn, cache)
+            })
         });
     }
 

@@ -268,16 +268,22 @@ fn znodes(api: &mut Document) {
     let string = &json!({ "type": "string" });
     let found = (
         200,
-        "The znode. The ETag header is the version of the data.",
+        "The znode. The ETag header identifies the znode and its version.",
     );
     of_znode(api.add("get /znodes/{path}", "The data or children of a znode"))
         .query::<GetQuery>()
+        .parameter(
+            "header",
+            "If-None-Match",
+            string,
+            "With `wait`: the ETag of an earlier response.",
+        )
         .json::<Znode>(found)
         .raw(found, BYTES)
         .reply_header(200, "ETag")
+        .empty((304, "The time of `wait` has passed without a change."))
         .errors(&[NO_ZNODE]);
-    let matches =
-        "Write only if the data has this version, given as an ETag; `*` matches any version.";
+    let matches = "Write only if the znode has this ETag or version; `*` matches any.";
     let is_absent = "`*`: write only if the znode does not exist.";
     of_znode(api.add("put /znodes/{path}", "Write a znode's data"))
         .details("The body is the data. The znode is created if it does not exist.")
@@ -289,12 +295,15 @@ fn znodes(api: &mut Document) {
         .json::<Changed>((201, "The znode was created."))
         .errors(&[
             (404, "A parent does not exist."),
-            (409, "The parent is ephemeral."),
+            (
+                409,
+                "The parent is ephemeral, or the znode exists without this `ttl`.",
+            ),
             CONDITION_FAILED,
             (413, "The data is larger than the servers permit."),
             (507, "A hard quota would be exceeded."),
         ]);
-    let matches = "Delete only if the data has this version, given as an ETag.";
+    let matches = "Delete only if the znode has this ETag or version.";
     of_znode(api.add("delete /znodes/{path}", "Delete a znode"))
         .parameter("header", "If-Match", string, matches)
         .empty((204, "The znode was deleted."))

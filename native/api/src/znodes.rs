@@ -18,9 +18,20 @@ pub struct GetQuery {
     /// Return only the raw data, byte for byte.
     #[serde(default, deserialize_with = "flag")]
     pub raw: bool,
-    /// Read linearizably: the reply includes everything that any client wrote before this request.
+    /// With `children`: return each child's data and Stat too, in pages of about 1 MiB.
+    #[serde(default, deserialize_with = "flag")]
+    pub data: bool,
+    /// With `children` and `data`: the last name of the previous page.
+    pub after: Option<String>,
+    /// Read this server's own copy, which may miss the latest writes.
+    #[serde(default, deserialize_with = "flag")]
+    pub local: bool,
+    /// Read linearizably, or fail. That is the default, except on a mirror.
     #[serde(default, deserialize_with = "flag")]
     pub latest: bool,
+    /// Wait up to this long, such as `30s`, until the ETag differs from the one in `If-None-Match`.
+    /// Without that header, wait for the next change.
+    pub wait: Option<String>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -30,6 +41,8 @@ pub struct PutQuery {
     /// Create missing parents too.
     #[serde(default, deserialize_with = "flag")]
     pub parents: bool,
+    /// Delete the znode once it has no children and was not written for this long, such as `10s`.
+    pub ttl: Option<String>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -66,6 +79,23 @@ pub struct Znode {
     /// With `children`: their names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub names: Option<Vec<String>>,
+    /// With `children` and `data`: a page of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub znodes: Option<Vec<Child>>,
+    /// Whether another page follows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub more: Option<bool>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Child {
+    pub name: String,
+    pub stat: Stat,
+    /// Absent if it is null, or the client may not read it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<Data>,
 }
 
 /// The data of a znode: `text` if it is UTF-8, and otherwise `base64`.

@@ -38,6 +38,9 @@ fn why_silent(request: &Request) -> &'static str {
 
 /// A handle to a session.
 ///
+/// Reads without a watch are linearizable: they reflect every write that any client completed
+/// before the call. [`Client::local`] trades that for speed.
+///
 /// Clones share the session. It stays open until you call [`Client::close`]; if all handles are dropped instead, it
 /// expires after the session timeout. So close it before `main` returns: a guard that is dropped
 /// at that point has no time to send its release.
@@ -50,6 +53,8 @@ pub struct Client {
     servers: Arc<[String]>,
     /// Time that a request has for its reply, over all connections on which it is sent.
     request_timeout: Duration,
+    /// Whether plain reads are answered from the server's own copy.
+    is_local: bool,
     /// Where the session's background tasks run.
     pub(crate) runtime: Handle,
 }
@@ -86,6 +91,7 @@ impl Client {
             })),
             servers: Arc::clone(&servers),
             request_timeout: options.request_timeout,
+            is_local: false,
             runtime: Handle::current(),
         };
         // At most one result for each attempt to connect, and only until the session is open.
@@ -103,6 +109,17 @@ impl Client {
         tokio::spawn(task.run());
         first_session(&servers, tried, options.connect_timeout).await?;
         Ok(client)
+    }
+
+    /// Returns a handle to the same session whose reads are answered from the server's own copy, as
+    /// in `client.local().get("/app")`. That saves a round trip to a majority, but may miss other
+    /// clients' latest writes. Read-only sessions, and reads that set a watch, are always local.
+    #[must_use]
+    pub fn local(&self) -> Self {
+        Self {
+            is_local: true,
+            ..self.clone()
+        }
     }
 
     /// Returns the current or most recent server, as `HOST:PORT`.
@@ -269,10 +286,8 @@ impl Client {
         self.read_data(path, true).await
     }
 
-    /// Returns a znode's data and [`Stat`] using a linearizable read.
-    ///
-    /// The result reflects every write that any client completed before this call. In contrast, [`Client::get`] may
-    /// return stale data.
+    /// Like [`Client::get`], but always linearizable: it fails in a read-only session, and ignores
+    /// [`Client::local`].
     ///
     /// # Errors
     /// Fails if the server returns an error or does not reply.
@@ -369,6 +384,13 @@ impl Client {
             path: path.into(),
             watch,
         };
+        if !watch && !self.is_local && !self.attachment().is_read_only {
+            match self.ask(path, Request::Latest(read.clone())).await {
+                // The session was opened while the call waited.
+                Err(ClientError::Refused(Error::NotReadOnly, _)) => {}
+                result => return result,
+            }
+        }
         self.ask(path, Request::Read(read)).await
     }
 

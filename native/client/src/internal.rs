@@ -3,6 +3,8 @@
 pub use otterkeeper_protocol::client::internal::{
     Assembler, EARLY_PING, EMPTY_PART, PART_BYTES, part_arrived, split,
 };
-pub use otterkeeper_protocol::internal::{Retry, RetryEvent, first_failure};
+pub use otterkeeper_protocol::internal::{
+    Edit, Found, Retry, RetryEvent, Subtree, SubtreeEvent, Walk, first_failure,
+};
 
 pub use crate::lease::Lease;

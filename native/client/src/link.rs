@@ -43,8 +43,7 @@ pub(crate) enum Arrival {
 pub(crate) struct Link {
     pub(crate) number: u64,
     server: String,
-    /// Frames to send. The channel has no limit of its own, because the core limits the open requests
-    /// (`ClientConfig::calls`).
+    /// Frames to send. The channel needs no limit, because the core limits the open requests.
     frames: mpsc::UnboundedSender<Message>,
 }
 
@@ -158,7 +157,7 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
             .read_buffer_size(READ_BYTES)
             .max_message_size(Some(REPLY_BYTES))
             .max_frame_size(Some(REPLY_BYTES));
-        let url = format!("ws://{server}/ws?causes&early_pongs&parts");
+        let url = format!("ws://{server}/ws?causes&early_pongs&parts&reply_cache");
         client_async_with_config(url, stream, Some(limits)).await
     };
     match timeout(CONNECT_LIMIT, open).await {

@@ -33,7 +33,14 @@ impl Client {
     ) -> Result<(), ClientError> {
         let mut subtree = self.start(Subtree::new(path));
         subtree.send(operation);
-        let result = subtree.next().await?;
-        result.map_err(|(error, path)| ClientError::of_recipe(error, path))
+        loop {
+            match subtree.next().await? {
+                SubtreeEvent::Found(_) | SubtreeEvent::Changed(_) => {}
+                SubtreeEvent::Done => return Ok(()),
+                SubtreeEvent::Failed(error, path) => {
+                    return Err(ClientError::of_recipe(error, path));
+                }
+            }
+        }
     }
 }

@@ -48,6 +48,7 @@ pub(crate) struct Attachment {
     /// Why the client has closed by itself.
     pub(crate) failure: Option<&'static str>,
     pub(crate) is_gone: bool,
+    pub(crate) is_read_only: bool,
     pub(crate) queues: Queues,
 }
 
@@ -271,6 +272,7 @@ impl Task {
                 }
             }
             Arrival::Frame(ServerFrame::Event(event), _) => Input::Watch { link, event },
+            Arrival::Frame(ServerFrame::ReplyCache(cache), _) => Input::ReplyCache { link, cache },
             Arrival::Frame(ServerFrame::Bye(reason), cause) => {
                 self.unreachable = cause.map(NoConnection::Answered);
                 Input::Ended {
@@ -384,6 +386,7 @@ impl Task {
                     .server
                     .clone_from(&self.servers[*server as usize]);
                 attachment.session = *session;
+                attachment.is_read_only = self.core.is_read_only();
                 drop(attachment);
                 self.tried(Ok(()));
                 self.trials = None;

@@ -42,6 +42,7 @@ use otterkeeper_node::wire::message::PeerMessage;
 
 pub(crate) use self::changes::RoleChanges;
 pub use self::disk_status::DiskStatus;
+pub(crate) use self::farewell::Served;
 pub use self::handle::{Counters, NodeHandle, TooMany};
 pub use self::limits::ClientLimits;
 pub(crate) use self::limits::{NO_LIMIT, shown_limit};

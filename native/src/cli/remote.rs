@@ -20,7 +20,7 @@ use serde_json::json;
 
 use self::advice::{explain, explain_connect};
 use self::protection::Access;
-pub(crate) use self::session::{Session, first_failure, name};
+pub(crate) use self::session::{Freshness, Session, first_failure, name};
 use super::args::time_spans::or_milliseconds;
 use super::args::values::server;
 use super::console::failure::{FAILED, Failure, MISUSED, UNKNOWN, UNREACHABLE, code_of};

@@ -4,10 +4,11 @@
 mod line_reader;
 mod outside;
 
+use core::cell::RefCell;
 use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches, Parser};
 use otterkeeper_client::SessionEvent;
 use otterkeeper_node::base::words::split;
 use otterkeeper_node::request::{Request, WatchKind, WatchMode};
@@ -330,10 +331,18 @@ impl Shell {
     }
 }
 
+thread_local! {
+    /// Building it takes longer than most commands.
+    static PARSER: RefCell<clap::Command> = RefCell::new(ShellCommand::command());
+}
+
 /// Parses a line. Help is printed here; an error is one line.
 fn parse(line: &str) -> Result<ShellCommand, Failure> {
     let words = split(line).map_err(Failure::Usage)?;
-    ShellCommand::try_parse_from(with_dashes(words)).map_err(|error| {
+    let matches =
+        PARSER.with_borrow_mut(|parser| parser.try_get_matches_from_mut(with_dashes(words)));
+    let command = matches.and_then(|mut matches| ShellCommand::from_arg_matches_mut(&mut matches));
+    command.map_err(|error| {
         if !error.use_stderr() {
             // If the output is closed, there is nothing left to do.
             let _ = error.print();

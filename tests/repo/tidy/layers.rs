@@ -14,7 +14,7 @@ const ROOMS: &[(&str, &str)] = &[
     // What every layer speaks of.
     ("request", "base"),
     ("members", "base"),
-    ("config", "base members request internal::KEPT_REPLIES internal::KEPT_REPLY_BYTES"),
+    ("config", "base members request"),
     // A client without sockets, and the recipes on it.
     ("client::config", "base"),
     ("client", "base request wire"),

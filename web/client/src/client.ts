@@ -156,7 +156,7 @@ export class Client {
 
   #read(kind: string, path: string, options: ReadOptions = {}): Promise<Response> {
     requirePath(path);
-    const { linearizable, signal } = known(options, "linearizable signal");
+    const { local, linearizable = !local, signal } = known(options, "local linearizable signal");
     const read = { kind, path, watch: false };
     return this.#session.call(linearizable ? { Latest: read } : { Read: read }, [path], signal);
   }

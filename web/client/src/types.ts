@@ -46,7 +46,9 @@ export interface Abortable {
 }
 
 export interface ReadOptions extends Abortable {
-  /** Includes every write that any client completed before the call. Other reads may be stale. */
+  /** Reads the server's own copy, which is faster but may miss other clients' latest writes. */
+  local?: boolean;
+  /** Includes every write that any client completed before the call. The default unless `local`. */
   linearizable?: boolean;
 }
 

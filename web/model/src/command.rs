@@ -549,6 +549,7 @@ pub(crate) fn command_label(command: &LogCommand) -> String {
             WriteRequest::Reconfig(_) => "members".to_owned(),
             WriteRequest::Once(once) => typed_change(&once.change),
         },
+        LogCommand::SessionlessWrite { op, .. } => typed_op(op),
         LogCommand::RaiseLevel { .. } => "raise-level".to_owned(),
         LogCommand::MarkSilent { .. } => "silent".to_owned(),
         LogCommand::MarkHeard { .. } => "heard".to_owned(),

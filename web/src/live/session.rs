@@ -112,6 +112,7 @@ fn open(handle: &ModelHandle, link: u64) {
                 None => Input::Ended { link, reason },
                 Some(ServerFrame::Reply { id: tag, reply }) => Input::Reply { link, tag, reply },
                 Some(ServerFrame::Event(event)) => Input::Watch { link, event },
+                Some(ServerFrame::ReplyCache(cache)) => Input::ReplyCache { link, cache },
                 Some(ServerFrame::Bye(reason)) => Input::Ended {
                     link,
                     reason: Some(reason),

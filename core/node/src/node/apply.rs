@@ -298,6 +298,9 @@ impl Node {
                 self.clients
                     .wrote((session, epoch), number, result, replica);
             }
+            Applied::WroteSessionless { origin, result } => {
+                self.clients.wrote_sessionless(&origin, result, replica);
+            }
             Applied::Pending(asker) => self.change_pending(asker),
             Applied::Reconfigured { asker, result } => self.change_ended(asker, result),
             Applied::Expired { sessions } => {

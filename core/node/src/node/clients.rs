@@ -20,6 +20,7 @@ mod read_only;
 mod replies;
 mod reply_queue;
 mod session_lease;
+mod sessionless;
 mod stale_watches;
 mod tree_limit;
 mod watches;
@@ -214,13 +215,15 @@ impl Clients {
                     self.attached_request(conn, (session, epoch), tag, request, replica);
                 }
             }
+            (
+                ConnState::Fresh | ConnState::Sessionless,
+                NodeRequest::Sessionless { request, expected },
+            ) if !full => self.sessionless_request(conn, tag, request, expected, replica),
             (ConnState::Parting { .. }, _) => {}
             (ConnState::ReadOnly { .. }, request) => {
                 self.read_only_request(conn, tag, request, replica);
             }
-            (ConnState::Fresh | ConnState::Attaching { .. } | ConnState::Attached { .. }, _) => {
-                self.close(conn, CloseCause::Refused, replica);
-            }
+            _ => self.close(conn, CloseCause::Refused, replica),
         }
     }
 
@@ -244,6 +247,9 @@ impl Clients {
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
             NodeRequest::Standard(request) => request,
+            NodeRequest::Sessionless { .. } => {
+                return self.close(conn, CloseCause::Refused, replica);
+            }
             NodeRequest::Resume { request, seen } => {
                 return self.wait(
                     conn,

@@ -118,7 +118,12 @@ impl Raft {
     pub(super) fn on_read_index(&mut self, from: NodeId, number: u64) {
         // During a lease no round is needed. If the lease ends first, the next heartbeat confirms the
         // request.
+        // A follower's request also shows that it was in this term after its reads began, as its
+        // answer to a heartbeat would. With the leader, that may be a quorum already.
+        let is_either = |id| id == from || id == self.config.id;
+        let is_confirmed = self.config.spares_messages && self.quorum().reached(is_either);
         let round = match self.lease() {
+            _ if is_confirmed && from != self.config.id => 0,
             None => self.begin_round(self.now),
             Some(_) => self.round + 1,
         };

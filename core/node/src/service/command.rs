@@ -15,7 +15,8 @@ use serde::{Deserialize, Serialize};
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::members::{self, Configuration};
 use crate::request::{
-    Acl, Change as OnceChange, Error, EventKind, Identity, Once, Op, Password, Reconfig, Response,
+    Acl, Change as OnceChange, Error, EventKind, Expected, Identity, Once, Op, Password, Reconfig,
+    Response,
 };
 use crate::service::stored::StoredStat;
 
@@ -153,9 +154,32 @@ pub enum LogCommand {
         /// The sessions.
         sessions: Vec<SessionId>,
     },
+    /// A write of a client without a session. The command runs once for each origin.
+    // See docs/design-rules.md#sessions-through-the-log.
+    #[serde(skip)]
+    SessionlessWrite {
+        /// The client's member, with a ticket as for `Open`.
+        origin: Origin,
+        /// The client's identities.
+        ids: Vec<Identity>,
+        /// The operation, which is one of ZooKeeper's.
+        op: Op,
+        /// The only znode that it may replace or delete.
+        expected: Option<Expected>,
+    },
 }
 
 impl LogCommand {
+    /// The operations on znodes that a client has asked for.
+    #[must_use]
+    pub fn operations(&self) -> &[Op] {
+        match self {
+            Self::Write { request, .. } => request.operations(),
+            Self::SessionlessWrite { op, .. } => slice::from_ref(op),
+            _ => &[],
+        }
+    }
+
     /// The session, epoch and number of a client's write.
     pub(crate) const fn write_id(&self) -> Option<(SessionId, Index, u64)> {
         match *self {
@@ -335,6 +359,13 @@ pub enum Applied {
         /// The number of the request.
         number: u64,
         /// The result. A failed multi is `Ok`, and holds errors as its results.
+        result: Result<Response, Error>,
+    },
+    /// A write without a session ran.
+    WroteSessionless {
+        /// The command's origin.
+        origin: Origin,
+        /// The result.
         result: Result<Response, Error>,
     },
     /// A change of the members is pending. The reply comes when the change ends.

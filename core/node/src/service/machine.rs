@@ -13,10 +13,11 @@ use sha2::Sha256;
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Time;
-use crate::config::SALTED_PASSWORDS_LEVEL;
+use crate::config::{Flaw, LARGE_REPLY_CACHE_LEVEL, SALTED_PASSWORDS_LEVEL, SESSIONLESS_LEVEL};
 use crate::members::Configuration;
 use crate::request::{
-    self, Acl, Error, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
+    self, Acl, Error, Expected, Identity, List, Listed, Once, Op, Password, Read, ReadKind,
+    ReplyCache, Response,
 };
 use crate::service::acl;
 use crate::service::command::{
@@ -201,6 +202,19 @@ impl Machine {
                 let attachment = (session, epoch, number);
                 self.write(moment, attachment, ids, Write::Plain(request), changes)
             }
+            &LogCommand::SessionlessWrite {
+                origin,
+                ref ids,
+                ref op,
+                expected,
+            } => {
+                if !self.sessions.take_ticket(origin) {
+                    return Applied::Nothing;
+                }
+                let op = self.expecting(op.clone(), expected);
+                let result = self.transaction(moment, SessionId(0), ids, changes).op(&op);
+                Applied::WroteSessionless { origin, result }
+            }
             &LogCommand::RaiseLevel { level } => {
                 self.raise_level(level);
                 Applied::Nothing
@@ -263,6 +277,36 @@ impl Machine {
     #[must_use]
     pub fn features(&self) -> u32 {
         self.constants.map_or(0, |constants| constants.features)
+    }
+
+    /// How many replies a session keeps. A server announces this to its clients.
+    #[must_use]
+    pub fn reply_cache(&self) -> ReplyCache {
+        if self.features() >= LARGE_REPLY_CACHE_LEVEL {
+            ReplyCache::LARGE
+        } else {
+            ReplyCache::SMALL
+        }
+    }
+
+    /// Whether a client can write without a session.
+    #[must_use]
+    pub fn accepts_sessionless_writes(&self) -> bool {
+        self.features() >= SESSIONLESS_LEVEL
+    }
+
+    /// Gives an operation the wrong version if its znode is not the expected one. It then fails
+    /// with `BadVersion`, and as usual only after its permission has been checked.
+    #[must_use]
+    pub fn expecting(&self, mut op: Op, expected: Option<Expected>) -> Op {
+        if let Op::SetData { path, version, .. } | Op::Delete { path, version } = &mut op
+            && let Some(expected) = expected
+            && let Some(stat) = self.tree.get(path).map(|znode| znode.stat())
+            && !expected.matches(&stat)
+        {
+            *version = if stat.version < 0 { 0 } else { i32::MIN };
+        }
+        op
     }
 
     /// Answers a read from this state, for a session with these identities. The caller registers the watch:
@@ -664,7 +708,12 @@ impl Machine {
                     request::Change::One(op) => transaction.op(op),
                     request::Change::All(ops) => Ok(transaction.multi(ops)),
                 };
-                self.sessions.keep(session, &result);
+                let cache = if Flaw::WritesOutrunReplies.is(self.tree.flaw) {
+                    ReplyCache::SMALL
+                } else {
+                    self.reply_cache()
+                };
+                self.sessions.keep(session, &result, cache);
                 result
             }
         }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
 use crate::base::map::{Item, Key, Map, Position};
-use crate::request::{Error, Response};
+use crate::request::{Error, ReplyCache, Response};
 use crate::service::command::Origin;
 
 mod answers;
@@ -48,6 +48,8 @@ pub(crate) struct Sessions {
     incarnations: Arc<Vec<Origin>>,
     /// The sessions that an administrator has ended, until they expire. There are rarely any.
     revoked: Arc<Vec<SessionId>>,
+    /// The estimated size of all kept replies.
+    reply_bytes: u64,
     /// The sum of the sessions' hashes.
     digest: u64,
     /// Whether the hash of the session at `last_found` is that of an earlier state. Writes in a row need only one hash.
@@ -77,6 +79,7 @@ impl Sessions {
             last_found: Position::default(),
             incarnations: Arc::default(),
             revoked: Arc::default(),
+            reply_bytes: 0,
             digest: 0,
             is_hash_old: false,
         }
@@ -135,6 +138,10 @@ impl Sessions {
 
     pub(crate) const fn count(&self) -> u64 {
         self.live.len() as u64
+    }
+
+    pub(crate) const fn reply_bytes(&self) -> u64 {
+        self.reply_bytes
     }
 
     /// Whether the digest matches the sessions. This looks at all of them.
@@ -213,6 +220,7 @@ impl Sessions {
         };
         live.hash = digest(&live);
         self.digest = self.digest.wrapping_add(live.hash);
+        self.reply_bytes += live.reply_bytes();
         self.live.insert(live);
         true
     }
@@ -294,9 +302,14 @@ impl Sessions {
     }
 
     /// Keeps the reply to the numbered change that has just run.
-    pub(crate) fn keep(&mut self, id: SessionId, result: &Result<Response, Error>) {
+    pub(crate) fn keep(
+        &mut self,
+        id: SessionId,
+        result: &Result<Response, Error>,
+        cache: ReplyCache,
+    ) {
         let _ = self.change_live(id, |live| {
-            Arc::make_mut(live.answers.get_or_insert_default()).keep(result);
+            Arc::make_mut(live.answers.get_or_insert_default()).keep(result, cache);
         });
     }
 
@@ -355,12 +368,15 @@ impl Sessions {
             return;
         };
         self.digest = self.digest.wrapping_sub(live.hash);
+        self.reply_bytes -= live.reply_bytes();
     }
 
     fn change_live<R>(&mut self, id: SessionId, change: impl FnOnce(&mut Live) -> R) -> Option<R> {
         self.hash_last();
         let live = self.live.get_mut(key(id))?;
+        self.reply_bytes -= live.reply_bytes();
         let result = change(live);
+        self.reply_bytes += live.reply_bytes();
         self.digest = live.hashed_again(self.digest);
         live.hash = digest(live);
         Some(result)
@@ -368,6 +384,10 @@ impl Sessions {
 }
 
 impl Live {
+    fn reply_bytes(&self) -> u64 {
+        self.answers.as_ref().map_or(0, |answers| answers.bytes())
+    }
+
     /// The sum of all sessions' hashes, with the present state of this one in place of that of `hash`.
     fn hashed_again(&self, sum: u64) -> u64 {
         sum.wrapping_sub(self.hash).wrapping_add(digest(self))

@@ -12,7 +12,7 @@ use super::codec::{decoded, encoded};
 use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::config::FEATURE_LEVEL;
-use crate::request::Op;
+use crate::request::{Expected, Identity, Op};
 use crate::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 
 /// The commands that version 2 adds.
@@ -39,6 +39,7 @@ const VERSION_3: format::Format = format::Format {
 enum Version4 {
     MarkSilent(Vec<IdleSession>, u64),
     MarkHeard(Vec<SessionId>),
+    SessionlessWrite(Origin, Vec<Identity>, Op, Option<Expected>),
 }
 
 const VERSION_4: format::Format = format::Format {
@@ -72,6 +73,15 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
         LogCommand::MarkHeard { ref sessions } => {
             return encoded(VERSION_4, &Version4::MarkHeard(sessions.clone()));
         }
+        LogCommand::SessionlessWrite {
+            origin,
+            ref ids,
+            ref op,
+            expected,
+        } => {
+            let write = Version4::SessionlessWrite(origin, ids.clone(), op.clone(), expected);
+            return encoded(VERSION_4, &write);
+        }
         _ => return encoded(format::COMMAND, command),
     };
     encoded(format::DIRECTIVE, &stored)
@@ -94,6 +104,14 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
             return Ok(LogCommand::MarkSilent { sessions, calm_ms });
         }
         Ok(Version4::MarkHeard(sessions)) => return Ok(LogCommand::MarkHeard { sessions }),
+        Ok(Version4::SessionlessWrite(origin, ids, op, expected)) => {
+            return Ok(LogCommand::SessionlessWrite {
+                origin,
+                ids,
+                op,
+                expected,
+            });
+        }
         Err(_) => {}
     }
     if bytes.first() != Some(&format::DIRECTIVE.version) {

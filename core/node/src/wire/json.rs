@@ -31,7 +31,7 @@ use super::client::ServerFrame;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
     Acl, Change, CloseReason, Connect, CreateMode, Error, List, Once, Op, Read, ReadKind, Reconfig,
-    Reply, Request, SetWatches, Subject, WatchCursor, WatchEvent, WatchKind, WatchMode,
+    Reply, Request, Response, SetWatches, Subject, WatchCursor, WatchEvent, WatchKind, WatchMode,
 };
 
 mod answer;
@@ -217,6 +217,23 @@ pub fn encode_reply(id: u64, reply: &Reply) -> String {
 #[must_use]
 pub fn encode_owned_reply(id: u64, reply: Reply) -> String {
     write_reply(id, reply.zxid, answer::owned_outcome(reply.result))
+}
+
+/// Writes the fields of a successful reply about a znode beside its path, as the HTTP API does.
+#[doc(hidden)]
+#[must_use]
+pub fn encode_znode(path: &str, zxid: Index, response: Response) -> String {
+    let mut text = long_reply::write(ServerText {
+        result: answer::owned_outcome(Ok(response)),
+        ..ServerText::default()
+    });
+    // The fields follow `{"ok":{"type":"..",`. They are edited in place, because they can be long.
+    let fields = text.find(',').map_or(text.len(), |comma| comma + 1);
+    let head = format!(r#"{{"path":{},"zxid":"{}","#, write(&path), zxid.0);
+    text.pop();
+    text.reserve_exact(head.len());
+    text.replace_range(..fields, &head);
+    text
 }
 
 fn write_reply(id: u64, zxid: Index, result: Outcome) -> String {

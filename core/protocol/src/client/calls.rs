@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 
 use super::persistent::kind_of;
 use super::slow_replies::EARLY_PING;
+use super::window::Window;
 use super::{Client, Event, Outcome, Output, Pending, Purpose, Waiting};
 use crate::base::time::Time;
-use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, most_reply_bytes};
-use crate::request::{Change, Error, Once, Read, Reply, Request, Response, WatchMode};
+use crate::request::{Change, Error, Once, Read, Reply, ReplyCache, Request, Response, WatchMode};
 
 /// The most requests without a reply.
 const IN_FLIGHT: usize = 1_000;
@@ -104,20 +104,28 @@ impl Client {
         }
     }
 
-    /// Whether the session could keep the reply to this request and to every write in flight.
-    /// Otherwise, a broken connection would leave the outcome of the oldest ones unknown.
     fn has_room_for(&self, request: &Request) -> bool {
         let has_window = self.config.repeat && !self.config.has_no_window;
-        let Some(ops) = request.ops().filter(|_| has_window) else {
-            return true;
-        };
-        let (mut count, mut bytes) = (1, most_reply_bytes(ops));
-        for ops in self.pending.iter().filter_map(|it| it.request.ops()) {
-            count += 1;
-            bytes += most_reply_bytes(ops);
+        let ops = request.ops().filter(|_| has_window);
+        ops.is_none_or(|ops| self.window.has_room_for(ops))
+    }
+
+    /// Only a later write drops kept replies, so those to a burst would stay in the members' memory
+    /// for as long as the session only reads.
+    fn acknowledge_burst(&mut self, now: Time, out: &mut Vec<Output>) {
+        let kept = self.last_number - self.acknowledged;
+        if kept > ReplyCache::SMALL.replies.into()
+            && self.window.cache != ReplyCache::SMALL
+            && self.window.is_empty()
+            && self.is_attached()
+            && self
+                .pending
+                .iter()
+                .all(|sent| sent.request != Request::Close)
+            && self.pending.len() < IN_FLIGHT
+        {
+            self.send(now, Request::Multi(Vec::new()), Purpose::Acknowledge, out);
         }
-        // A reply that is too large to keep evicts all others, so its write is sent alone.
-        count == 1 || count <= KEPT_REPLIES && bytes <= KEPT_REPLY_BYTES
     }
 
     pub(super) fn send(
@@ -155,6 +163,9 @@ impl Client {
             Purpose::Call(id) => Some(id),
             _ => None,
         };
+        if let Some(ops) = request.ops() {
+            self.window.add(ops);
+        }
         self.pending.push_back(Pending {
             tag,
             purpose,
@@ -168,7 +179,8 @@ impl Client {
             Some(number) => {
                 // Numbers rise along `pending`, so all before its first one have been answered.
                 let first = self.pending.iter().find_map(|pending| pending.number);
-                once(number, first.map_or(0, |first| first - 1), request)
+                self.acknowledged = first.map_or(0, |first| first - 1);
+                once(number, self.acknowledged, request)
             }
             None => request,
         };
@@ -186,6 +198,9 @@ impl Client {
             self.hang_up(now, out);
             return;
         };
+        if let Some(ops) = pending.request.ops() {
+            self.window.remove(ops);
+        }
         if pending.purpose == Purpose::Attach {
             self.attached(now, pending.sent, reply, out);
             return;
@@ -258,9 +273,10 @@ impl Client {
                     self.closed(out);
                 }
             }
-            Purpose::Attach | Purpose::Ping | Purpose::Proof => {}
+            Purpose::Attach | Purpose::Ping | Purpose::Proof | Purpose::Acknowledge => {}
         }
         self.send_waiting(now, out);
+        self.acknowledge_burst(now, out);
     }
 
     /// Handles the reply to a request that restores persistent watches.
@@ -297,7 +313,7 @@ impl Client {
     /// Queues the open requests of a broken connection before all newer calls, so that the next connection repeats them.
     pub(super) fn put_back_pending(&mut self, out: &mut Vec<Output>) {
         let mut again = VecDeque::new();
-        for pending in core::mem::take(&mut self.pending) {
+        for pending in self.take_pending() {
             let Purpose::Call(id) = pending.purpose else {
                 continue;
             };
@@ -320,8 +336,13 @@ impl Client {
         self.waiting = again;
     }
 
+    fn take_pending(&mut self) -> VecDeque<Pending> {
+        self.window = Window::new(self.window.cache);
+        core::mem::take(&mut self.pending)
+    }
+
     pub(super) fn give_up_pending(&mut self, out: &mut Vec<Output>) {
-        for pending in core::mem::take(&mut self.pending) {
+        for pending in self.take_pending() {
             if let Purpose::Call(id) = pending.purpose {
                 let outcome = Outcome::Unknown;
                 self.tell(Event::Done { id, outcome }, out);

@@ -3,7 +3,7 @@
 use alloc::string::String;
 
 use crate::base::id::SessionId;
-use crate::request::{CloseReason, Reply, Request, WatchEvent};
+use crate::request::{CloseReason, Reply, ReplyCache, Request, WatchEvent};
 
 /// An input to a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,6 +30,13 @@ pub enum Input {
         link: u64,
         /// The event.
         event: WatchEvent,
+    },
+    /// The server has announced how many replies the session keeps.
+    ReplyCache {
+        /// The connection ID.
+        link: u64,
+        /// The announcement.
+        cache: ReplyCache,
     },
     /// A connection has ended, or could not be opened.
     Ended {

@@ -6,7 +6,7 @@ use super::watches::{Key, Watches};
 use super::{Client, Event, Output, Purpose, State};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
-use crate::request::{CloseReason, Connect, Reply, Request, Response};
+use crate::request::{CloseReason, Connect, Reply, ReplyCache, Request, Response};
 
 /// The pause before refused watches are restored again. Servers limit requests per second.
 const REARM_PAUSE: Span = Span::from_ms(1_000);
@@ -237,6 +237,8 @@ impl Client {
         self.is_unsure = false;
         self.is_read_only = false;
         self.watches = Watches::default();
+        self.window.cache = ReplyCache::SMALL;
+        self.acknowledged = self.last_number;
         core::mem::take(&mut self.session)
     }
 }

@@ -135,6 +135,7 @@ fn delete() -> Request {
 fn once(number: u64, answered: u64, request: Request) -> Request {
     let change = match request {
         Request::Write(op) => Change::One(op),
+        Request::Multi(ops) => Change::All(ops),
         other => panic!("{other:?}"),
     };
     Request::Once(Once {

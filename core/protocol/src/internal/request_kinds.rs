@@ -35,6 +35,7 @@ kinds! {
     ReconfigJoining, ReconfigLeaving, ReconfigMembers, ReconfigWithVersion,
     CreateIfNotExists, CheckNotExists, RemoveRecursive, InvalidOperation, ExtendedMulti,
     FilteredList, ExtendedMultiRead,
+    Sessionless,
 }
 
 /// A set of kinds of requests.
@@ -63,6 +64,13 @@ impl RequestKinds {
                 let is_multi = matches!(batch, Batch::Multi(_));
                 self.set_if(is_multi, RequestKind::ExtendedMultiRead);
                 batch.parts().iter().for_each(|part| self.query(part));
+            }
+            NodeRequest::Sessionless {
+                request,
+                expected: _,
+            } => {
+                self.set(RequestKind::Sessionless);
+                self.request(request);
             }
             NodeRequest::Resume { request, seen: _ } => {
                 self.set(RequestKind::ResumeInTransaction);

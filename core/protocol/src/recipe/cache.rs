@@ -20,7 +20,7 @@ use core::{mem, slice};
 
 use bytes::Bytes;
 
-use super::requests::{Answer, add_watch, answer, join};
+use super::requests::{Answer, add_watch, answer, is_too_large, join};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
@@ -335,11 +335,7 @@ impl Steps for Cache {
                 self.received(slice::from_ref(&reply.result), out);
             }
             (_, Answer::Yes(Response::Multi(results))) => self.received(results, out),
-            // The request or its reply exceeds one of the server's limits.
-            (
-                State::Reading(count),
-                Answer::No(Error::QuotaExceeded | Error::MarshallingError | Error::BadArguments),
-            ) => {
+            (State::Reading(count), Answer::No(error)) if is_too_large(error) => {
                 self.batch = count.div_ceil(4);
                 self.proceed(out);
             }

@@ -3,9 +3,9 @@
 //! The value is stored in one znode as a decimal string; empty data counts as zero. Additions are applied one at a
 //! time, each as a compare-and-set on the znode's version.
 //!
-//! Clients that collide queue up in a [`Lock`] on the counter's znode, so nobody starves. Others
-//! wait behind a counter that is not driven, and behind a dead client until its session ends. A
-//! client that may not create children there only repeats its compare-and-set.
+//! Clients that collide queue up below the counter's znode, as for a [`Lock`], so nobody starves.
+//! Others wait behind a counter that is not driven, and behind a dead client until its session
+//! ends. A client that may not create and delete children there only repeats its compare-and-set.
 //!
 //! For unique, increasing IDs, set a znode without a version and take the `mzxid` of the reply.
 //! That is one write, and never waits.
@@ -22,8 +22,8 @@ use core::mem;
 use bytes::Bytes;
 
 use super::ensure::{Ensure, Ensured};
-use super::lock::{Kind, Lock, LockEvent};
-use super::requests::{Answer, answer, read};
+use super::lock::{Lock, LockEvent};
+use super::requests::{Answer, answer, delete, join, read};
 use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
@@ -56,6 +56,8 @@ enum State {
     Setting(i64, i32),
     /// The reply to that write was lost, and the znode is being read again.
     Checking(i32),
+    /// A missing child is being deleted, to find out whether that is permitted.
+    Probing,
     /// The lock is being acquired or released.
     Queueing,
     Stopped,
@@ -70,6 +72,8 @@ pub struct Counter {
     turn: Lock,
     /// Whether the current addition has asked for the lock.
     has_queued: bool,
+    /// Whether the client may delete children, once known. Otherwise its turn would never end.
+    may_leave: Option<bool>,
     state: State,
 }
 
@@ -80,8 +84,9 @@ impl Counter {
         Self {
             path: path.into(),
             additions: VecDeque::new(),
-            turn: Lock::new(path, Kind::Exclusive, 0, Bytes::new()),
+            turn: Lock::turn(path, 0),
             has_queued: false,
+            may_leave: None,
             state: State::Idle,
         }
     }
@@ -117,7 +122,12 @@ impl Counter {
 
     /// Waits for a turn, unless this addition has had one.
     fn queue(&mut self, out: &mut Out<CounterEvent>) {
-        if mem::replace(&mut self.has_queued, true) {
+        let Some(may_leave) = self.may_leave else {
+            out.ask(delete(join(&self.path, "__turn__")));
+            self.state = State::Probing;
+            return;
+        };
+        if mem::replace(&mut self.has_queued, true) || !may_leave {
             return self.read(out);
         }
         self.state = State::Queueing;
@@ -170,7 +180,7 @@ impl Recipe for Counter {
     }
 
     fn identify(&mut self, unique: u128) {
-        self.turn = Lock::new(&self.path, Kind::Exclusive, unique, Bytes::new());
+        self.turn = Lock::turn(&self.path, unique);
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<CounterEvent>) {
@@ -206,6 +216,14 @@ impl Steps for Counter {
             // An addition that was not sent is made in the next session. This one was sent and may have been made.
             (State::Checking(_), Answer::Not) => self.end(CounterEvent::Unknown, out),
             (_, Answer::Not) => {}
+            (State::Probing, answer) => {
+                self.may_leave = match answer {
+                    Answer::Yes(_) | Answer::No(Error::NoNode) => Some(true),
+                    Answer::No(_) => Some(false),
+                    Answer::Unknown | Answer::Not => None,
+                };
+                self.queue(out);
+            }
             // Others are waiting for their turn.
             (State::Reading, Answer::Yes(Response::Data { stat, .. }))
                 if stat.num_children > 0

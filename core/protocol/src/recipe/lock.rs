@@ -36,6 +36,8 @@ use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEven
 const FOREIGN: &str = "-lock-";
 /// What precedes the limit in the name of a semaphore's contender.
 const LIMIT: &str = "__limit";
+/// The mark of clients that wait for their turn at a counter. They ignore a lock on the same path.
+const TURN: &str = "__turn__";
 /// The highest limit. A contender that waits watches as many znodes as its limit.
 pub const MOST_HOLDERS: u32 = 1_000;
 
@@ -130,6 +132,7 @@ pub struct Lock {
     data: Bytes,
     unique: u128,
     limit: u32,
+    is_turn: bool,
     /// The paths of the contenders in the way that it watches.
     watched: BTreeSet<String>,
     /// Whether one of those has changed since the last list.
@@ -154,6 +157,7 @@ impl Lock {
             data,
             unique,
             limit: 1,
+            is_turn: false,
             watched: BTreeSet::new(),
             is_stale: false,
             session: SessionId(0),
@@ -162,6 +166,18 @@ impl Lock {
             path_mode: CreateMode::Persistent,
             state: State::Idle,
         }
+    }
+
+    /// Creates an idle contender for a turn at the counter at `path`.
+    pub(super) fn turn(path: &str, unique: u128) -> Self {
+        Self {
+            is_turn: true,
+            ..Self::new(path, Kind::Exclusive, unique, Bytes::new())
+        }
+    }
+
+    const fn mark(&self) -> &'static str {
+        if self.is_turn { TURN } else { self.kind.mark() }
     }
 
     /// Sets whether a missing path is created as a container, which the servers delete once the
@@ -196,7 +212,7 @@ impl Lock {
 
     /// The znode's name without the sequence number.
     fn prefix(&self) -> String {
-        let (unique, mark) = (self.unique, self.kind.mark());
+        let (unique, mark) = (self.unique, self.mark());
         match self.limit {
             1 => format!("{unique:032x}{mark}"),
             limit => format!("{unique:032x}{LIMIT}{limit}{mark}"),
@@ -320,12 +336,17 @@ impl Lock {
         if !self.wanted {
             return self.delete(place.name, out);
         }
-        let own = number(&place.name, &[self.kind.mark()]);
+        let own = number(&place.name, &[self.mark()]);
         let (Some(own), true) = (own, names.contains(&place.name)) else {
             // Another client has deleted the znode.
             return self.create(out);
         };
-        let blockers = blockers(names, own, self.kind, self.limit);
+        let marks = if self.is_turn {
+            &[TURN]
+        } else {
+            self.kind.yields_to()
+        };
+        let blockers = blockers(names, own, marks, self.limit);
         if blockers.is_empty() {
             out.emit(LockEvent::Acquired { token: place.token });
             self.state = State::Held(place);
@@ -503,9 +524,9 @@ impl Steps for Lock {
 
 /// The fewest of its nearest predecessors that keep the contender with the number `own` from
 /// holding the lock, nearest first. It cannot hold the lock before one of them has left.
-fn blockers(names: &[String], own: i32, kind: Kind, mut limit: u32) -> Vec<&String> {
+fn blockers<'a>(names: &'a [String], own: i32, marks: &[&str], mut limit: u32) -> Vec<&'a String> {
     let before = names.iter().filter_map(|name| {
-        let number = number(name, kind.yields_to())?;
+        let number = number(name, marks)?;
         precedes(number, own).then(|| Reverse((own.wrapping_sub(number), name)))
     });
     let mut nearest_first = BinaryHeap::from_iter(before);

@@ -62,6 +62,21 @@ pub(crate) fn answer(outcome: &Outcome) -> Answer<'_> {
     }
 }
 
+/// How many bytes a batch may have, after one of `accepted` bytes has succeeded. A client does not
+/// know the server's limit, and above four times that gets a hangup instead of an error.
+pub(crate) fn next_batch_bytes(accepted: usize, most: usize) -> usize {
+    (3 * accepted).clamp(2 << 10, most)
+}
+
+/// Whether a request of many parts may succeed with fewer, because it or its reply exceeds one of
+/// the server's limits.
+pub(crate) const fn is_too_large(error: Error) -> bool {
+    matches!(
+        error,
+        Error::QuotaExceeded | Error::MarshallingError | Error::BadArguments | Error::InvalidAcl
+    )
+}
+
 /// The position and the error of the operation that made a transaction fail.
 #[must_use]
 pub fn first_failure(results: &[Result<Response, Error>]) -> Option<(usize, Error)> {

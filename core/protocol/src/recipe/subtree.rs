@@ -1,39 +1,60 @@
-//! Creates a path with its parents, or deletes a subtree. Neither is atomic.
+//! Creates a path with its parents, or finds, deletes or protects a whole subtree. None of that is
+//! atomic.
+
+mod edit;
+mod round;
+#[cfg(test)]
+mod tests;
+mod walk;
 
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
+pub use self::edit::Edit;
+use self::edit::Editor;
+pub use self::walk::{Found, Walk};
+use self::walk::{Walked, Walker};
 use super::ensure::{Ensure, Ensured};
-use super::requests::{Answer, answer, delete, first_failure, join};
+use super::requests::{Answer, answer};
 use super::steps::{Out, Recipe, RecipeStatus};
 use crate::client::{Event, Outcome};
-use crate::request::{Error, List, Listed, Op, Read, ReadKind, Request, Response};
+use crate::request::{Error, Read, ReadKind, Reply, Request};
 use crate::service::path;
 
-/// Limits of one transaction of deletes.
-const BATCH: u32 = 256;
-const BATCH_BYTES: usize = 128 << 10;
-/// How often a deletion may find new children before it gives up.
+/// How often a deletion may find that others have changed the subtree, before it gives up.
 const ATTEMPTS: u32 = 100;
 
-/// The result, and for an error the path that it is about.
-pub type SubtreeEvent = Result<(), (Error, String)>;
+/// An event from a [`Subtree`]. The last one is `Done` or `Failed`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum SubtreeEvent {
+    /// The result of a walk: parents before their children, and siblings in order.
+    Found(Vec<Found>),
+    /// A transaction of an edit has succeeded.
+    Changed(Reply),
+    /// The operation has succeeded.
+    Done,
+    /// A request about this path has failed.
+    Failed(Error, String),
+}
 
 #[derive(Debug)]
 enum State {
     Idle,
     Probing,
     Creating(Ensure),
-    Deleting,
+    Walking(Walker),
+    Editing(Editor),
 }
 
-/// One operation on a subtree. It fails if the session ends, and can safely be repeated.
+/// One operation on a subtree. It fails if the session ends, because it could otherwise outlive a
+/// lock that the caller relies on. It can safely be repeated.
+///
+/// It has many requests in flight, so their IDs must rise, as a `Runner`'s do.
 #[derive(Debug)]
 pub struct Subtree {
     root: String,
-    /// The znode that is being emptied.
-    current: String,
+    edit: Option<Edit>,
     attempts: u32,
     state: State,
 }
@@ -44,7 +65,7 @@ impl Subtree {
     pub fn new(path: &str) -> Self {
         Self {
             root: path.into(),
-            current: path.into(),
+            edit: None,
             attempts: 0,
             state: State::Idle,
         }
@@ -59,86 +80,86 @@ impl Subtree {
         self.state = State::Probing;
     }
 
+    /// Finds the znode and those below it.
+    pub fn walk(&mut self, walk: Walk, out: &mut Out<SubtreeEvent>) {
+        self.state = State::Walking(Walker::start(&self.root, walk, out));
+    }
+
     /// Deletes the znode and everything under it, if it exists.
     pub fn delete(&mut self, out: &mut Out<SubtreeEvent>) {
-        if self.root == "/" || !path::is_valid(&self.root) || path::is_system(&self.root) {
+        self.edit(Edit::DELETE, out);
+    }
+
+    /// Changes the znode and everything under it, children first. Nothing is changed if a part of
+    /// the subtree cannot be listed. Deleting a missing znode succeeds without a transaction.
+    pub fn edit(&mut self, edit: Edit, out: &mut Out<SubtreeEvent>) {
+        let is_permanent = self.root == "/" || path::is_system(&self.root);
+        if !path::is_valid(&self.root) || is_permanent && matches!(edit, Edit::Delete(_)) {
             return self.fail(Error::BadArguments, out);
         }
-        self.list(out);
+        self.edit = Some(edit);
+        self.walk(Walk::ALL, out);
     }
 
     fn fail(&self, error: Error, out: &mut Out<SubtreeEvent>) {
-        out.emit(Err((error, self.current.clone())));
+        out.emit(SubtreeEvent::Failed(error, self.root.clone()));
     }
 
-    fn list(&mut self, out: &mut Out<SubtreeEvent>) {
-        out.ask(Request::List(List {
-            path: self.current.clone(),
-            limit: BATCH,
-            latest: true,
-            ..List::default()
-        }));
-        self.state = State::Deleting;
-    }
-
-    fn listed(&mut self, children: &[Listed], out: &mut Out<SubtreeEvent>) {
-        let (mut ops, mut bytes) = (Vec::new(), 0);
-        for leaf in children.iter().filter(|it| it.stat.num_children == 0) {
-            let path = join(&self.current, &leaf.name);
-            bytes += path.len();
-            if bytes > BATCH_BYTES && !ops.is_empty() {
-                break;
+    fn walked(&mut self, walked: Walked, out: &mut Out<SubtreeEvent>) {
+        match (walked, &self.edit) {
+            (Ok(found), None) => out
+                .events
+                .extend([SubtreeEvent::Found(found), SubtreeEvent::Done]),
+            (Ok(found), Some(edit)) => {
+                if let Some(closed) = found.iter().find(|znode| znode.is_closed) {
+                    return out.emit(SubtreeEvent::Failed(Error::NoAuth, closed.path.clone()));
+                }
+                let paths = found.into_iter().map(|znode| znode.path).collect();
+                self.state = State::Editing(Editor::start(edit.clone(), paths, out));
             }
-            ops.push(Op::delete(path, -1));
-        }
-        if !ops.is_empty() {
-            out.ask(Request::Multi(ops));
-            self.state = State::Deleting;
-        } else if let Some(child) = children.first() {
-            self.current = join(&self.current, &child.name);
-            self.list(out);
-        } else {
-            out.ask(delete(self.current.clone()));
-            self.state = State::Deleting;
+            (Err((Error::NoNode, _)), Some(Edit::Delete(_))) => out.emit(SubtreeEvent::Done),
+            (Err((error, path)), _) => out.emit(SubtreeEvent::Failed(error, path)),
         }
     }
 
-    fn list_again(&mut self, error: Option<Error>, out: &mut Out<SubtreeEvent>) {
-        self.attempts += u32::from(error == Some(Error::NotEmpty));
-        match error {
-            None | Some(Error::NoNode) => self.list(out),
-            Some(Error::NotEmpty) if self.attempts < ATTEMPTS => self.list(out),
-            Some(error) => self.fail(error, out),
+    fn edited(&mut self, result: Result<(), (Error, String)>, out: &mut Out<SubtreeEvent>) {
+        match result {
+            Ok(()) => out.emit(SubtreeEvent::Done),
+            Err((Error::NoNode | Error::NotEmpty, _)) if self.attempts < ATTEMPTS => {
+                self.attempts += 1;
+                self.walk(Walk::ALL, out);
+            }
+            Err((Error::NoNode, _)) => self.fail(Error::NotEmpty, out),
+            Err((error, path)) => out.emit(SubtreeEvent::Failed(error, path)),
         }
     }
 
-    fn answered(&mut self, outcome: &Outcome, out: &mut Out<SubtreeEvent>) {
+    fn answered(&mut self, id: u64, outcome: &Outcome, out: &mut Out<SubtreeEvent>) {
         match (mem::replace(&mut self.state, State::Idle), answer(outcome)) {
-            // Going on in a new session could outlive the lock that the caller relies on.
+            (State::Idle, _) => {}
+            (State::Walking(mut walker), _) => match walker.answered(id, outcome, out) {
+                Some(walked) => self.walked(walked, out),
+                None => self.state = State::Walking(walker),
+            },
+            (State::Editing(mut editor), _) => match editor.answered(id, outcome, out) {
+                Some(result) => self.edited(result, out),
+                None => self.state = State::Editing(editor),
+            },
             (_, Answer::Not | Answer::Unknown) => self.fail(Error::OutcomeUnknown, out),
             // Only a znode that exists has an ACL.
-            (State::Probing, Answer::Yes(_) | Answer::No(Error::NoAuth)) => out.emit(Ok(())),
+            (State::Probing, Answer::Yes(_) | Answer::No(Error::NoAuth)) => {
+                out.emit(SubtreeEvent::Done);
+            }
             (State::Probing, Answer::No(Error::NoNode)) => {
                 self.state = State::Creating(Ensure::begin(&self.root, out));
             }
+            (State::Probing, Answer::No(error)) => self.fail(error, out),
             (State::Creating(ensure), _) => match ensure.answered(outcome, out) {
                 Ensured::Going(ensure) => self.state = State::Creating(ensure),
-                Ensured::Done => out.emit(Ok(())),
+                Ensured::Done => out.emit(SubtreeEvent::Done),
                 Ensured::Failed(error) => self.fail(error, out),
                 Ensured::Stopped => self.fail(Error::OutcomeUnknown, out),
             },
-            (_, Answer::Yes(Response::Page { znodes, .. })) => self.listed(znodes, out),
-            (_, Answer::Yes(Response::Multi(results))) => {
-                self.list_again(first_failure(results).map(|(_, error)| error), out);
-            }
-            (_, Answer::Yes(_) | Answer::No(Error::NoNode)) => {
-                if self.current == self.root {
-                    return out.emit(Ok(()));
-                }
-                self.current = path::parent(&self.current).into();
-                self.list(out);
-            }
-            (_, Answer::No(error)) => self.list_again(Some(error), out),
         }
     }
 }
@@ -158,8 +179,8 @@ impl Recipe for Subtree {
     }
 
     fn handle(&mut self, event: &Event, out: &mut Out<SubtreeEvent>) {
-        if let Event::Done { outcome, .. } = event {
-            self.answered(outcome, out);
+        if let Event::Done { id, outcome } = event {
+            self.answered(*id, outcome, out);
         }
     }
 }

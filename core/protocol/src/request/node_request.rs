@@ -4,7 +4,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::slice;
 
-use super::{Read, ReadKind, Request};
+use serde::{Deserialize, Serialize};
+
+use super::{Read, ReadKind, Request, Stat};
+use crate::base::id::Index;
 
 /// A client's request, as a node receives it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +23,31 @@ pub enum NodeRequest {
         /// How many changes of that transaction to skip.
         seen: u32,
     },
+    /// A request on a connection that opens no session, such as one for an HTTP request. It may be
+    /// an `Auth`, a `Sync`, an `AddWatch` or, from feature level 6, a `Write`.
+    Sessionless {
+        /// The request.
+        request: Request,
+        /// The only znode that a write may replace or delete.
+        expected: Option<Expected>,
+    },
+}
+
+/// Identifies a znode better than its version, which starts again when the znode is recreated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Expected {
+    /// The zxid that created it.
+    pub czxid: Index,
+    /// The zxid of the last change to its list of children, if that matters.
+    pub pzxid: Option<Index>,
+}
+
+impl Expected {
+    /// Whether this is the Stat of the expected znode.
+    #[must_use]
+    pub fn matches(self, stat: &Stat) -> bool {
+        self.czxid == stat.czxid && self.pzxid.is_none_or(|pzxid| pzxid == stat.pzxid)
+    }
 }
 
 impl From<Request> for NodeRequest {

@@ -11,8 +11,8 @@ use super::codec::{decoded, encoded};
 use super::{WireError, format};
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    Acl, CloseReason, Error, Explained, Identity, Listed, Password, Reply, Request, Response, Stat,
-    WatchEvent,
+    Acl, CloseReason, Error, Explained, Identity, Listed, Password, Reply, ReplyCache, Request,
+    Response, Stat, WatchEvent,
 };
 
 /// A request from client to server.
@@ -38,6 +38,9 @@ pub enum ServerFrame {
     Event(WatchEvent),
     /// The server closes the connection for this reason.
     Bye(CloseReason),
+    /// How many replies the session keeps. It follows the reply to `Connect`, if the client's URL
+    /// asks for it.
+    ReplyCache(ReplyCache),
 }
 
 /// Encodes a frame for the server.
@@ -82,6 +85,7 @@ pub fn decode_server(bytes: &[u8]) -> Result<ServerFrame, WireError> {
         }
         Frame::Event(event) => ServerFrame::Event(event),
         Frame::Bye(reason) => ServerFrame::Bye(reason),
+        Frame::ReplyCache(cache) => ServerFrame::ReplyCache(cache),
     })
 }
 
@@ -98,6 +102,7 @@ enum Frame {
     },
     Event(WatchEvent),
     Bye(CloseReason),
+    ReplyCache(ReplyCache),
 }
 
 /// The results of a multi.

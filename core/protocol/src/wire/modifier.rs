@@ -7,7 +7,7 @@ use core::{iter, mem, slice};
 
 use serde::{Deserialize, Serialize};
 
-use crate::request::{Batch, NodeRequest, Op, Query, Read, ReadKind, Request};
+use crate::request::{Batch, Expected, NodeRequest, Op, Query, Read, ReadKind, Request};
 
 /// Modifiers are stored by position, so new ones go last.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -18,6 +18,7 @@ pub enum Modifier {
     RemoveRecursive { limit: u32 },
     FilteredList { ephemeral: bool },
     Resume { seen: u32 },
+    Sessionless { expected: Option<Expected> },
 }
 
 /// The stored form of a request. One that a client frame can carry has no modifiers.
@@ -29,6 +30,11 @@ pub fn split(request: NodeRequest) -> (Request, Vec<Modifier>) {
         }
         NodeRequest::Standard(request) => (request, Vec::new()),
         NodeRequest::Resume { request, seen } => (request, [Modifier::Resume { seen }].into()),
+        NodeRequest::Sessionless { request, expected } => {
+            let (request, modifiers) = split(request.into());
+            let first = Modifier::Sessionless { expected };
+            (request, iter::once(first).chain(modifiers).collect())
+        }
         NodeRequest::Read(Batch::One(query)) => {
             let (read, modifier) = split_query(&query);
             (Request::Read(read), [modifier].into())
@@ -46,6 +52,10 @@ pub fn join(request: Request, modifiers: &[Modifier]) -> NodeRequest {
         return NodeRequest::Standard(request);
     };
     match (request, first) {
+        (mut request, Modifier::Sessionless { expected }) => {
+            join_ops(ops_mut(&mut request), &modifiers[1..]);
+            NodeRequest::Sessionless { request, expected }
+        }
         (Request::Read(read), _) => NodeRequest::Read(Batch::One(join_query(read, first))),
         (Request::MultiRead(reads), _) => {
             let modifiers = modifiers

@@ -266,6 +266,7 @@ pub fn payload(entry: &Entry) -> String {
             WriteRequest::Close => "close".into(),
             other => format!("{other:?}"),
         },
+        Ok(LogCommand::SessionlessWrite { op, .. }) => op_text(&op),
         Ok(LogCommand::Expire { .. }) => "expire".into(),
         Ok(LogCommand::Reconfigure { .. }) => "reconfigure".into(),
         Ok(LogCommand::Abandon { change }) => format!("abandon {change}"),

@@ -64,6 +64,7 @@ hard_paths! {
     deletes_with_a_single_permission,
     protected_acls_inherited,
     writes_repeated_after_their_reply_was_dropped,
+    writes_to_a_replaced_znode,
     sessions_resumed_just_before_expiry,
     reads_in_read_only_sessions,
     refusals_in_read_only_sessions,

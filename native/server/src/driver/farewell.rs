@@ -53,7 +53,7 @@ impl NodeHandle {
     /// Disconnects up to `count` sessions with a connection of such an age, and returns how many.
     pub(crate) fn shed_clients(&self, count: usize, ages: RangeInclusive<Duration>) -> usize {
         let now = Instant::now();
-        // An HTTP request's session has no place, and could not move.
+        // An HTTP request's connection has no place, and could not move.
         let is_wanted =
             |client: &Client| client.place.is_some() && ages.contains(&(now - client.opened));
         self.disconnect_idle(count, is_wanted)

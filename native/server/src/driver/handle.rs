@@ -19,7 +19,7 @@ use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
 };
 use otterkeeper_node::raft::message::Entry;
-use otterkeeper_node::request::{Identity, NodeRequest, Read, Reply, Request};
+use otterkeeper_node::request::{Identity, List, NodeRequest, Read, Reply, Request};
 use otterkeeper_node::service::tree::RepackCursor;
 use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::oneshot;
@@ -145,7 +145,7 @@ pub(super) struct Queues {
 
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
-    /// Absent for the session of an HTTP request.
+    /// Absent for the connection of an HTTP request.
     pub(super) place: Option<ConnectionPermit>,
     pub(super) opened: Instant,
     pub(super) meter: Meter,
@@ -439,8 +439,10 @@ impl NodeHandle {
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
             return;
         };
-        client.meter.count(1, 0);
-        if let Some(weight) = self.shared.activity.sample(bytes) {
+        // These only prepare an HTTP request's read or write, which is counted itself.
+        let is_counted = !matches!(&request, NodeRequest::Sessionless { request, .. } if request.ops().is_none());
+        client.meter.count(is_counted.into(), 0);
+        if is_counted && let Some(weight) = self.shared.activity.sample(bytes) {
             let count =
                 &mut |path: &str, bytes| self.shared.activity.count_path(path, bytes, weight);
             self.with_view(|view| visit_paths(&request, view.machine().tree(), count));
@@ -568,6 +570,23 @@ impl NodeHandle {
         } else {
             Reading::Long(Box::new(build))
         }
+    }
+
+    /// Like [`Self::read`], for a page of children of about so many bytes.
+    pub(crate) fn list(
+        &self,
+        list: List,
+        bytes: u64,
+        address: &str,
+        ids: Vec<Identity>,
+    ) -> Reading {
+        let moved = self.reply_bytes(&Request::List(list.clone())).unwrap_or(0);
+        self.shared.activity.meter(address).count(1, moved);
+        let (zxid, machine) = self.with_view(|view| (view.applied(), view.machine().clone()));
+        Reading::Long(Box::new(move || Reply {
+            zxid,
+            result: machine.list(&list, &ids, bytes),
+        }))
     }
 
     /// Queues a reply that the connection has made itself, after those to its earlier requests. The sink gets it

@@ -81,7 +81,8 @@ impl Audited {
     /// The changes of a request; `None` if it has none, or nothing is audited.
     pub(crate) fn of(request: &NodeRequest) -> Option<Self> {
         LOG.get()?;
-        let NodeRequest::Standard(request) = request else {
+        let (NodeRequest::Standard(request) | NodeRequest::Sessionless { request, .. }) = request
+        else {
             return None;
         };
         let all = |ops: &[Op]| ops.iter().map(Changed::of).collect();

@@ -76,7 +76,7 @@ impl Operation {
             }
         };
         let request = match request {
-            NodeRequest::Standard(request) => request,
+            NodeRequest::Standard(request) | NodeRequest::Sessionless { request, .. } => request,
             NodeRequest::Read(_) => return Self::Read,
             NodeRequest::Resume { .. } => return Self::Other,
         };

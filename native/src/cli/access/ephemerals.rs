@@ -1,8 +1,9 @@
 //! `getEphemerals`: lists ephemeral znodes. In a shell these are those of its session, as in zkCli. A session of one
 //! command has none, so outside a shell it shows those of all sessions.
 
+use otterkeeper_client::internal::Walk;
 use otterkeeper_node::base::id::SessionId;
-use otterkeeper_node::request::{ReadKind, Reply, Response};
+use otterkeeper_node::request::{Error, ReadKind, Reply, Response};
 
 use crate::cli::args::values::session_id;
 use crate::cli::console::failure::Failure;
@@ -33,7 +34,19 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     // The reply in JSON is that of the session's own znodes, which programs know.
     let (_, zxid) = session.latest(ReadKind::Exists, "/").await?;
     let mut paths = Vec::new();
-    for znode in subtree(session, "/", usize::MAX).await? {
+    // The prefix may end within a name.
+    let (parent, prefix) = args.path.rsplit_once('/').unwrap_or(("", &args.path));
+    let parent = if parent.is_empty() { "/" } else { parent };
+    let walk = Walk {
+        prefix: prefix.into(),
+        latest: false,
+        ..Walk::ALL
+    };
+    let found = match subtree(session, parent, walk).await {
+        Err(failure) if failure.is(Error::NoNode) => Vec::new(),
+        found => found?,
+    };
+    for znode in found {
         let owner = znode.stat.ephemeral_owner;
         let is_wanted = args.session.is_none_or(|wanted| wanted == owner);
         if owner == SessionId(0) || !is_wanted || !znode.path.starts_with(&args.path) {

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use crate::cli::args::values::{present_znode, znode};
 use crate::cli::console::failure::Failure;
+use crate::cli::remote::listing::all_paths;
 use crate::cli::remote::{Remote, Session};
 
 /// Show, set or remove the quota of a subtree.
@@ -223,7 +224,7 @@ async fn overlapping(session: &mut Session<'_>, path: &str) -> Result<Vec<String
         }
     }
     let own = limits_path(path);
-    match session.subtree(path::parent(&own)).await {
+    match all_paths(session, path::parent(&own)).await {
         Ok(places) => {
             let others = places.iter().filter(|place| **place != own);
             found.extend(

@@ -1,6 +1,7 @@
 //! `setAcl` and `acl set`: replace the ACL of a znode, or of a whole subtree.
 
-use otterkeeper_node::request::{Acl, Op, Request, Response};
+use otterkeeper_client::internal::Edit;
+use otterkeeper_node::request::{Acl, Op, Reply, Request, Response};
 use otterkeeper_node::service::acl;
 use otterkeeper_server::security::login::schemes::Algorithm;
 
@@ -8,6 +9,7 @@ use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::remote::Session;
+use crate::cli::remote::listing::edit_subtree;
 
 /// Replace the ACL of a znode.
 #[derive(clap::Args)]
@@ -18,7 +20,7 @@ pub(crate) struct Args {
     /// Replace the ACL only if its version (aclVersion) matches.
     #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
     version: i32,
-    /// Also replace the ACLs of all descendants, one at a time.
+    /// Also replace the ACLs of all descendants, in several transactions.
     #[arg(short = 'R', long, conflicts_with_all = ["stat", "version"])]
     recursive: bool,
     #[arg(value_parser = znode)]
@@ -66,18 +68,14 @@ impl Args {
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
     if args.recursive {
         let AclList(acl) = args.acl;
-        let mut paths = session.subtree(&args.path).await?;
-        // Children come first, because the new ACL of a parent may deny access to them.
-        paths.reverse();
-        for path in paths {
-            let set = Op::SetAcl {
-                path: path.clone(),
-                acl: acl.clone(),
-                version: -1,
+        let print = |session: &mut Session<'_>, Reply { zxid, result }| {
+            let Ok(Response::Multi(results)) = result else {
+                return Ok(());
             };
-            session.request(&path, Request::Write(set)).await?;
-        }
-        return Ok(());
+            let mut replies = results.into_iter().map(|result| Reply { zxid, result });
+            replies.try_for_each(|reply| session.answered(&args.path, &reply).map(drop))
+        };
+        return edit_subtree(session, &args.path, Edit::SetAcl(acl), print).await;
     }
     let (path, with_stat) = (args.path.clone(), args.stat);
     match session.request(&path, Request::Write(args.op())).await? {

@@ -215,10 +215,15 @@ async fn create_or_set(session: &Session<'_>, create: Op) -> Result<(Op, Reply),
         unreachable!("the caller makes no other operation")
     };
     let set = Op::set_data(path.clone(), data.clone(), -1);
+    // A create that fails is logged with all its data, which costs more than a round trip.
+    let mut exists =
+        create.data_len() > 4 << 10 && session.look_up(ReadKind::Exists, path).await.is_ok();
     loop {
-        let reply = session.client.call(Request::Write(create.clone())).await?;
-        if !matches!(reply.result, Err(Error::NodeExists)) {
-            return Ok((create, reply));
+        if !core::mem::take(&mut exists) {
+            let reply = session.client.call(Request::Write(create.clone())).await?;
+            if !matches!(reply.result, Err(Error::NodeExists)) {
+                return Ok((create, reply));
+            }
         }
         let reply = session.client.call(Request::Write(set.clone())).await?;
         // Another client may have deleted the znode in between.

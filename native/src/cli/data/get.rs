@@ -10,7 +10,7 @@ use crate::cli::args::payload::is_text;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::terminal::print_error;
-use crate::cli::remote::Session;
+use crate::cli::remote::{Freshness, Session};
 
 /// Print the data of a znode.
 #[derive(clap::Args)]
@@ -21,9 +21,11 @@ pub(crate) struct Args {
     /// Wait for the data to change, print the event and exit. In the shell, set a one-time watch instead.
     #[arg(short = 'w', long)]
     watch: bool,
-    /// Do a linearizable read, confirmed by the leader, instead of reading the server's possibly stale copy.
-    #[arg(long, conflicts_with = "watch")]
+    /// Fail instead of reading stale data if there is no leader.
+    #[arg(long, conflicts_with_all = ["watch", "local"])]
     latest: bool,
+    #[command(flatten)]
+    freshness: Freshness,
     /// Print the data in base64.
     #[arg(short = 'b', long, conflicts_with_all = ["hex", "raw"])]
     base64: bool,
@@ -38,16 +40,15 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let read = Read {
-        kind: ReadKind::Data,
-        path: args.path.clone(),
-        watch: args.watch,
+    let response = if args.latest {
+        let read = Read::new(ReadKind::Data, &args.path);
+        session.request(&args.path, Request::Latest(read)).await?
+    } else {
+        session
+            .read_as(ReadKind::Data, &args.path, args.watch, args.freshness)
+            .await?
     };
-    let request = match args.latest {
-        true => Request::Latest(read),
-        false => Request::Read(read),
-    };
-    if let Response::Data { data, stat } = session.request(&args.path, request).await? {
+    if let Response::Data { data, stat } = response {
         let data = data.as_deref().unwrap_or_default();
         if args.base64 {
             session.print(BASE64.encode(data))?;

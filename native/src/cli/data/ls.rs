@@ -9,8 +9,8 @@ use serde_json::json;
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
-use crate::cli::remote::Session;
-use crate::cli::remote::listing::children;
+use crate::cli::remote::listing::{children_as, subtree, whole};
+use crate::cli::remote::{Freshness, Session};
 
 /// List a znode's children, one per line.
 #[derive(clap::Args)]
@@ -27,6 +27,8 @@ pub(crate) struct Args {
     /// Show each child's data size, version and modification time.
     #[arg(short = 'l', long, conflicts_with_all = ["stat", "watch", "recursive"])]
     long: bool,
+    #[command(flatten)]
+    freshness: Freshness,
     #[arg(value_parser = present_znode, default_value = "/")]
     path: String,
 }
@@ -40,27 +42,27 @@ pub(crate) struct CountArgs {
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
     if args.recursive {
-        let (found, closed) = session.visible(&args.path).await?;
-        for path in found {
-            session.print_or_json(&path, &json!({ "path": path }))?;
-        }
+        let found = subtree(session, &args.path, whole(session, args.freshness)).await?;
+        session.print_each(
+            &found,
+            |znode| &znode.path,
+            |znode| json!({ "path": znode.path }),
+        )?;
         let mut outcome = Ok(());
-        for path in closed {
-            let why = session.explain(Error::NoAuth, &path);
+        for znode in found.iter().filter(|znode| znode.is_closed) {
+            let why = session.explain(Error::NoAuth, &znode.path);
             outcome = Err(session.refuse(Error::NoAuth, &why));
         }
         return outcome;
     }
     if args.long {
-        for child in children(session, &args.path, false, usize::MAX).await? {
-            session.print_or_json(line(&child), &in_json(&child))?;
-        }
-        return Ok(());
+        let children = children_as(session, &args.path, false, usize::MAX, args.freshness).await?;
+        return session.print_each(&children, line, in_json);
     }
-    let read = session.read(ReadKind::Children, &args.path, args.watch);
+    let read = session.read_as(ReadKind::Children, &args.path, args.watch, args.freshness);
     if let Response::Children { names, stat } = read.await? {
-        for name in names {
-            session.print(name)?;
+        if !names.is_empty() {
+            session.print(names.join("\n"))?;
         }
         if args.stat {
             session.print_stat(&stat)?;

@@ -1,10 +1,11 @@
 //! `multi`: makes several changes in one transaction. Each change is a line such as on the command line:
 //! `create`, `set`, `delete`, `setAcl`, or `check [-v VERSION] PATH`.
 
+use core::cell::RefCell;
 use std::io::{IsTerminal, Read};
 use std::path::PathBuf;
 
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches, Parser};
 use otterkeeper_client::culprit;
 use otterkeeper_node::base::words::split;
 use otterkeeper_node::request::{Op, Request, Response};
@@ -148,8 +149,15 @@ fn changes<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<String> {
     changes.map(str::to_owned).collect()
 }
 
+thread_local! {
+    /// Building it takes far longer than parsing a line.
+    static PARSER: RefCell<clap::Command> = RefCell::new(Change::command());
+}
+
 fn op(line: &str) -> Result<Op, Failure> {
-    let change = Change::try_parse_from(split(line).map_err(Failure::Usage)?);
+    let words = split(line).map_err(Failure::Usage)?;
+    let matches = PARSER.with_borrow_mut(|parser| parser.try_get_matches_from_mut(words));
+    let change = matches.and_then(|mut matches| Change::from_arg_matches_mut(&mut matches));
     let change = change.map_err(|error| {
         let why = in_a_line(&error, &Change::command(), |_| {
             "a multi supports only create, set, delete, setAcl and check".into()

@@ -4,7 +4,7 @@ use otterkeeper_node::request::{Error, ReadKind, Response};
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
-use crate::cli::remote::Session;
+use crate::cli::remote::{Freshness, Session};
 
 /// Print a znode's metadata (Stat).
 #[derive(clap::Args)]
@@ -13,13 +13,22 @@ pub(crate) struct Args {
     /// not exist yet.
     #[arg(short = 'w', long)]
     watch: bool,
+    #[command(flatten)]
+    freshness: Freshness,
     #[arg(value_parser = present_znode)]
     path: String,
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let Args { watch, path } = args;
-    match session.read(ReadKind::Exists, &path, watch).await {
+    let Args {
+        watch,
+        freshness,
+        path,
+    } = args;
+    match session
+        .read_as(ReadKind::Exists, &path, watch, freshness)
+        .await
+    {
         Ok(Response::Stat(stat)) => session.print_stat(&stat)?,
         Ok(_) => {}
         // The watch is registered even if the znode does not exist.

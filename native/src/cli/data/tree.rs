@@ -1,13 +1,14 @@
 //! `tree`: draws a subtree.
 
+use otterkeeper_client::internal::{Found, Walk};
 use otterkeeper_node::base::id::SessionId;
 use otterkeeper_node::service::path;
 use serde_json::json;
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
-use crate::cli::remote::Session;
-use crate::cli::remote::listing::{Found, subtree};
+use crate::cli::remote::listing::{subtree, whole};
+use crate::cli::remote::{Freshness, Session};
 
 /// Show a subtree as a tree diagram, with data sizes.
 #[derive(clap::Args)]
@@ -15,24 +16,28 @@ pub(crate) struct Args {
     /// Show at most this many levels below the znode.
     #[arg(short = 'L', long, value_name = "LEVELS", default_value_t = u32::MAX, hide_default_value = true)]
     depth: u32,
+    #[command(flatten)]
+    freshness: Freshness,
     /// Root of the subtree.
     #[arg(value_parser = present_znode, default_value = "/")]
     path: String,
 }
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
-    let found = subtree(session, &args.path, args.depth as usize).await?;
+    let walk = Walk {
+        depth: args.depth as usize,
+        ..whole(session, args.freshness)
+    };
+    let found = subtree(session, &args.path, walk).await?;
     let drawn = branches(&found.iter().map(|znode| znode.depth).collect::<Vec<_>>());
-    for (znode, branch) in found.iter().zip(drawn) {
+    let line = |(znode, branch): (&Found, String)| {
         let name = match znode.depth {
             0 => &znode.path,
             _ => path::name(&znode.path),
         };
-        session.print_or_json(
-            format_args!("{branch}{name}{}", about(znode)),
-            &in_json(znode),
-        )?;
-    }
+        format!("{branch}{name}{}", about(znode))
+    };
+    session.print_each(found.iter().zip(drawn), line, |(znode, _)| in_json(znode))?;
     let bytes: i64 = found
         .iter()
         .map(|znode| i64::from(znode.stat.data_length))

@@ -2,15 +2,19 @@
 //! lost connection or session, the client resumes the watch, and reports the changes in between or
 //! that some were missed.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::try_join_all;
 use otterkeeper_client::SessionEvent;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{Error, Read, ReadKind, Request, Response, WatchEvent, WatchMode};
 use otterkeeper_node::wire::json;
 use serde_json::Value;
+use tokio::task::unconstrained;
 
 use crate::cli::args::payload::{in_json, shown};
 use crate::cli::args::values::{present_znode, zxid};
@@ -18,6 +22,9 @@ use crate::cli::console::failure::Failure;
 use crate::cli::console::print::errln;
 use crate::cli::coordination::hook::Hook;
 use crate::cli::remote::{Remote, Session, name};
+
+/// The most events whose data is read at once.
+const READS: usize = 256;
 
 /// Print changes to a znode's data and children until Ctrl-C.
 #[derive(clap::Args)]
@@ -102,30 +109,54 @@ impl PersistentWatch {
             session.client.server()
         );
         let mut left = count;
-        loop {
-            match session.next().await? {
-                SessionEvent::Watch(event) => {
-                    self.report(session, &event).await?;
-                    left -= 1;
-                    if left == 0 {
-                        return Ok(());
-                    }
+        while left > 0 {
+            let (mut events, mut next) = (Vec::new(), Some(session.next().await));
+            // Events that have already arrived share one round trip for their data.
+            while let Some(Ok(SessionEvent::Watch(event))) =
+                next.take_if(|next| matches!(next, Ok(SessionEvent::Watch(_))))
+            {
+                events.push(event);
+                left -= 1;
+                if self.data && left > 0 && events.len() < READS {
+                    next = unconstrained(session.next()).now_or_never();
                 }
-                SessionEvent::WatchOverflow { .. } => self.report_gap(session).await?,
-                SessionEvent::Connected { resumed: false, .. } => {
+            }
+            self.report(session, &events).await?;
+            match next.transpose()? {
+                Some(SessionEvent::WatchOverflow { .. }) => self.report_gap(session).await?,
+                Some(SessionEvent::Connected { resumed: false, .. }) => {
                     errln!("opened a new session on {}", session.client.server());
                 }
-                event => session.report_connection(&event),
+                Some(event) => session.report_connection(&event),
+                None => {}
             }
         }
+        Ok(())
     }
 
-    /// Prints an event, or runs the command.
-    async fn report(&self, session: &Session<'_>, event: &WatchEvent) -> Result<(), Failure> {
+    /// Prints events, or runs the command for them.
+    async fn report(&self, session: &Session<'_>, events: &[WatchEvent]) -> Result<(), Failure> {
         if !self.data && !self.hook.has_command() {
-            return session.print_event(event);
+            return events
+                .iter()
+                .try_for_each(|event| session.print_event(event));
         }
-        let (data, _) = read(session, &event.path).await?;
+        let paths = BTreeSet::from_iter(events.iter().map(|event| &event.path));
+        let reads = paths.iter().map(|path| read(session, path));
+        let values = BTreeMap::from_iter(paths.iter().copied().zip(try_join_all(reads).await?));
+        for event in events {
+            self.report_one(session, event, values[&event.path].0.clone())
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn report_one(
+        &self,
+        session: &Session<'_>,
+        event: &WatchEvent,
+        data: Option<Bytes>,
+    ) -> Result<(), Failure> {
         if self.hook.has_command() {
             return run_after(&self.hook, name(event.kind), &event.path, event.zxid, data).await;
         }

@@ -1,6 +1,9 @@
 //! `diff`: compares two subtrees, or one with a file of `export`.
 
+use core::hash::BuildHasher;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::RandomState;
+use std::io::{BufWriter, Write};
 use std::path::Path;
 
 use otterkeeper_node::service::acl;
@@ -26,15 +29,17 @@ pub(crate) struct Args {
     /// `export`, or `-` for standard input.
     #[arg(value_name = "PATH|FILE")]
     other: String,
-    /// The znodes of `other`, if it is a file.
+    /// `other`, if it is a file.
     #[arg(skip)]
-    in_file: Option<Znodes>,
+    in_file: Option<ExportFile>,
 }
 
 impl Args {
     pub(crate) fn read_input(&mut self, input: StandardInput) -> Result<(), Failure> {
         if !self.other.starts_with('/') {
-            self.in_file = Some(of_file(Path::new(&self.other), input)?);
+            let file = ExportFile::open(Path::new(&self.other), input)?;
+            file.check(false)?;
+            self.in_file = Some(file);
         }
         Ok(())
     }
@@ -52,8 +57,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let old = of_cluster(session, &path).await?;
     let new = match in_file {
         None => of_cluster(session, &present_znode(&other).map_err(Failure::Usage)?).await?,
-        Some(znodes) => znodes,
+        Some(file) => file,
     };
+    let (old, new) = differing(&old, &new)?;
     let mut differ = false;
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     for name in names {
@@ -76,28 +82,56 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     }
 }
 
-async fn of_cluster(session: &Session<'_>, root: &str) -> Result<Znodes, Failure> {
-    let mut text = Vec::new();
-    lines_of(session, root, &mut text).await?;
-    let lines = text.split(|byte| *byte == b'\n').skip(1);
-    let lines = lines.filter_map(|line| core::str::from_utf8(line).ok());
-    let znodes = lines.filter_map(|line| match Line::parse(line) {
-        Ok(Line::Znode(znode)) => Some((znode.path.clone(), *znode)),
-        _ => None,
-    });
-    Ok(znodes.collect())
+async fn of_cluster(session: &Session<'_>, root: &str) -> Result<ExportFile, Failure> {
+    let unwritable = |error| Failure::Usage(format!("cannot write a temporary file: {error}"));
+    let file = tempfile::tempfile().map_err(unwritable)?;
+    let mut out = BufWriter::new(&file);
+    match lines_of(session, root, &mut out).await {
+        Err(Failure::Output(error)) => return Err(unwritable(error)),
+        outcome => outcome?,
+    };
+    out.flush().map_err(unwritable)?;
+    drop(out);
+    Ok(ExportFile::of(format!("the export of {root}"), file))
 }
 
-fn of_file(file: &Path, input: StandardInput) -> Result<Znodes, Failure> {
-    let file = ExportFile::open(file, input)?;
-    file.check(false)?;
-    let mut znodes = Znodes::new();
+/// The znodes of each side that the other lacks, or has differently. Of all the others, only a path
+/// and a hash are ever in memory.
+fn differing(old: &ExportFile, new: &ExportFile) -> Result<(Znodes, Znodes), Failure> {
+    let keys = RandomState::new();
+    let hash = |znode: &ZnodeLine| {
+        let kind = (znode.kind as u8, znode.ttl_ms);
+        keys.hash_one((&znode.text, &znode.base64, kind, acl::text(&znode.acl)))
+    };
+    let mut unmatched = BTreeMap::new();
+    for_each_znode(old, |znode| {
+        unmatched.insert(znode.path.clone(), hash(&znode));
+    })?;
+    let (mut of_old, mut of_new) = (Znodes::new(), Znodes::new());
+    for_each_znode(new, |znode| {
+        if unmatched.get(&znode.path) == Some(&hash(&znode)) {
+            unmatched.remove(&znode.path);
+        } else {
+            of_new.insert(znode.path.clone(), znode);
+        }
+    })?;
+    if !unmatched.is_empty() {
+        for_each_znode(old, |znode| {
+            if unmatched.contains_key(&znode.path) {
+                of_old.insert(znode.path.clone(), znode);
+            }
+        })?;
+    }
+    Ok((of_old, of_new))
+}
+
+fn for_each_znode(file: &ExportFile, mut each: impl FnMut(ZnodeLine)) -> Result<(), Failure> {
     for line in file.lines()? {
         if let Line::Znode(znode) = line? {
-            znodes.insert(znode.path.clone(), *znode);
+            each(*znode);
         }
     }
-    Ok(znodes)
+    Ok(())
 }
 
 /// How two znodes differ; `None` if they do not.

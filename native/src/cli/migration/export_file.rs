@@ -36,6 +36,11 @@ pub(crate) struct Contents {
 }
 
 impl ExportFile {
+    /// An export that this process has written.
+    pub(crate) const fn of(name: String, file: File) -> Self {
+        Self { name, file }
+    }
+
     /// Opens the file, or keeps standard input in a temporary one if its name is `-`.
     pub(crate) fn open(file: &Path, input: StandardInput) -> Result<Self, Failure> {
         let (name, file) = match is_standard(file) {

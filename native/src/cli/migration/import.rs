@@ -44,6 +44,10 @@ pub(crate) struct Args {
     /// znodes may not expire.
     #[arg(long)]
     allow_incomplete: bool,
+    /// Let versions start at 0. Restoring them repeats every write, which is slow for znodes that
+    /// were changed often.
+    #[arg(long)]
+    reset_versions: bool,
     /// Check the file, and print how many znodes it would create and replace.
     #[arg(long)]
     pub(crate) dry_run: bool,
@@ -69,6 +73,7 @@ struct Import {
     root: String,
     overwrite: bool,
     allows_incomplete: bool,
+    resets_versions: bool,
     /// Whether the data and the ACL of `/` stay as they are.
     keeps_root: bool,
 }
@@ -81,6 +86,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         root,
         overwrite: args.overwrite,
         allows_incomplete: args.allow_incomplete,
+        resets_versions: args.reset_versions,
         keeps_root: false,
         file,
         contents,
@@ -205,7 +211,10 @@ impl Import {
             line.kind != Kind::Ephemeral && !(leaves_system && is_of_system(&line.path))
         };
         let znode = move |line: Result<Line, Failure>| match line {
-            Ok(Line::Znode(line)) if is_kept(&line) => {
+            Ok(Line::Znode(mut line)) if is_kept(&line) => {
+                if self.resets_versions {
+                    (line.version, line.acl_version) = (0, 0);
+                }
                 let path = below(&self.root, &line.path);
                 Some(Ok(Znode { path, line }))
             }

@@ -11,7 +11,6 @@ use otterkeeper_node::base::words::quoted;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
 };
-use otterkeeper_node::service::path;
 use otterkeeper_server::os::quoting::shell_word;
 use tokio::time::sleep;
 
@@ -26,6 +25,14 @@ use crate::cli::console::terminal::for_stderr;
 /// How often, and after what pause, a long-running command repeats a throttled request.
 const THROTTLED_RETRIES: usize = 60;
 const THROTTLED_PAUSE: Duration = Duration::from_millis(250);
+
+/// The option that gives up linearizable reads.
+#[derive(clap::Args, Clone, Copy, Default)]
+pub(crate) struct Freshness {
+    /// Read the server's own copy, which may miss the latest writes. This is faster in the shell.
+    #[arg(long)]
+    pub(crate) local: bool,
+}
 
 /// An open session and the format of its output.
 pub(crate) struct Session<'a> {
@@ -169,8 +176,22 @@ impl<'a> Session<'a> {
 
     /// Reads a znode without printing.
     pub(crate) async fn look_up(&self, kind: ReadKind, path: &str) -> Result<Response, Failure> {
-        let read = Read::new(kind, path);
-        self.call(path, Request::Read(read)).await
+        self.call(path, self.fresh(Read::new(kind, path))).await
+    }
+
+    /// Whether a read must ask the leader to reflect every earlier write. Outside a shell it need
+    /// not, because the session has just been opened through the log.
+    pub(crate) fn needs_latest(&self) -> bool {
+        self.is_shell && !self.reads_old()
+    }
+
+    /// The request for a read that reflects every earlier write, unless it sets a watch.
+    pub(crate) fn fresh(&self, read: Read) -> Request {
+        if self.needs_latest() && !read.watch {
+            Request::Latest(read)
+        } else {
+            Request::Read(read)
+        }
     }
 
     /// Whether the server has no leader, or is a mirror.
@@ -221,44 +242,6 @@ impl<'a> Session<'a> {
     /// As `multi`, but prints the reply if the output is JSON.
     pub(crate) async fn change_all(&mut self, path: &str, request: Request) -> Result<(), Failure> {
         all_made(path, self.request(path, request).await?)
-    }
-
-    /// Paths of a znode and everything below it, parents before children, siblings in order. Znodes that are
-    /// deleted meanwhile are skipped.
-    pub(crate) async fn subtree(&mut self, root: &str) -> Result<Vec<String>, Failure> {
-        let (found, closed) = self.visible(root).await?;
-        match closed.into_iter().next() {
-            None => Ok(found),
-            Some(path) => Err(Failure::Refused {
-                error: Error::NoAuth,
-                path,
-            }),
-        }
-    }
-
-    /// As `subtree`, but also returns the paths whose children this client may not list.
-    pub(crate) async fn visible(
-        &mut self,
-        root: &str,
-    ) -> Result<(Vec<String>, Vec<String>), Failure> {
-        let (mut found, mut closed) = (Vec::new(), Vec::new());
-        let mut ahead = vec![root.to_owned()];
-        while let Some(at) = ahead.pop() {
-            let names = match self.look_up(ReadKind::Children, &at).await {
-                Ok(Response::Children { names, .. }) => names,
-                Ok(_) => Vec::new(),
-                Err(failure) if failure.is(Error::NoNode) && at != root => continue,
-                Err(failure) if failure.is(Error::NoAuth) && at != root => {
-                    closed.push(at.clone());
-                    Vec::new()
-                }
-                Err(failure) => return Err(failure),
-            };
-            let prefix = path::prefix(&at).into_owned();
-            found.push(at);
-            ahead.extend(names.iter().rev().map(|name| format!("{prefix}{name}")));
-        }
-        Ok((found, closed))
     }
 
     /// Waits for the watch that a request has registered. A shell goes on without waiting.
@@ -329,15 +312,27 @@ impl<'a> Session<'a> {
         path: &str,
         watch: bool,
     ) -> Result<Response, Failure> {
-        self.request(
-            path,
-            Request::Read(Read {
-                kind,
-                path: path.to_owned(),
-                watch,
-            }),
-        )
-        .await
+        self.read_as(kind, path, watch, Freshness::default()).await
+    }
+
+    /// As `read`, with the user's choice of freshness.
+    pub(crate) async fn read_as(
+        &mut self,
+        kind: ReadKind,
+        path: &str,
+        watch: bool,
+        freshness: Freshness,
+    ) -> Result<Response, Failure> {
+        let read = Read {
+            watch,
+            ..Read::new(kind, path)
+        };
+        let request = if freshness.local {
+            Request::Read(read)
+        } else {
+            self.fresh(read)
+        };
+        self.request(path, request).await
     }
 
     /// Waits for the next event of the session or of a watch.

@@ -156,6 +156,9 @@ impl Engine {
                 self.input(Input::Reply { link, tag, reply })
             }
             Ok(Some(ServerFrame::Event(event))) => self.input(Input::Watch { link, event }),
+            Ok(Some(ServerFrame::ReplyCache(cache))) => {
+                self.input(Input::ReplyCache { link, cache })
+            }
             Ok(Some(ServerFrame::Bye(reason))) => self.input(Input::Ended {
                 link,
                 reason: Some(reason),

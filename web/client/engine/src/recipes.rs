@@ -284,8 +284,9 @@ impl Translate for LeaderEvent {
 impl Translate for SubtreeEvent {
     fn translate(self) -> Option<Update> {
         Some(match self {
-            Ok(()) => Update::Done,
-            Err((error, path)) => Update::failed_at(error, path),
+            Self::Found(_) | Self::Changed(_) => return None,
+            Self::Done => Update::Done,
+            Self::Failed(error, path) => Update::failed_at(error, path),
         })
     }
 }

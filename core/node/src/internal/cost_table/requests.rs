@@ -57,6 +57,7 @@ pub(super) const fn dimensions(action: Action) -> (&'static [Dimension], bool) {
         | Kind::CreateIfNotExists
         | Kind::CheckNotExists
         | Kind::InvalidOperation
+        | Kind::Sessionless
         | Kind::ExtendedMulti => (WRITE, false),
         Kind::Close | Kind::ReplaceSession => (END, false),
         Kind::GetData
@@ -113,11 +114,11 @@ pub(super) fn inputs(action: Action, scene: &mut Scene) -> Vec<NodeInput> {
         }
     };
     match request(kind, scene) {
-        NodeRequest::Standard(connect @ Request::Connect(_)) => {
+        first @ (NodeRequest::Standard(Request::Connect(_)) | NodeRequest::Sessionless { .. }) => {
             let (conn, address) = (ConnId(u64::from(u32::MAX)), String::new());
             vec![
                 NodeInput::ClientOpened { conn, address },
-                NodeInput::client(conn, 0, connect),
+                NodeInput::client(conn, 0, first),
             ]
         }
         request => {
@@ -287,6 +288,12 @@ fn request(kind: RequestKind, scene: &Scene) -> NodeRequest {
             return NodeRequest::Resume {
                 request: restore(|had| &mut had.recursive),
                 seen: 1,
+            };
+        }
+        Kind::Sessionless => {
+            return NodeRequest::Sessionless {
+                request: Request::Write(set_data(first)),
+                expected: None,
             };
         }
         Kind::ReconfigJoining => reconfig(|request| &mut request.joining, None),

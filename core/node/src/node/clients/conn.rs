@@ -58,6 +58,8 @@ pub(super) enum ConnState {
     ReadOnly {
         session: SessionId,
     },
+    /// The client does without a session. It owns nothing, so it needs no lease.
+    Sessionless,
 }
 
 impl Conn {
@@ -83,6 +85,7 @@ impl Conn {
         let (session, epoch) = match self.state {
             ConnState::Attached { session, epoch } => (session, epoch),
             ConnState::ReadOnly { session } => (session, Index(0)),
+            ConnState::Sessionless => (SessionId(0), Index(0)),
             ConnState::Fresh | ConnState::Attaching { .. } | ConnState::Parting { .. } => return,
         };
         self.state = ConnState::Parting {
@@ -100,6 +103,7 @@ impl ConnState {
             Self::Attached { session, .. }
             | Self::Parting { session, .. }
             | Self::ReadOnly { session } => Some(session),
+            Self::Sessionless => Some(SessionId(0)),
             Self::Fresh | Self::Attaching { .. } => None,
         }
     }
@@ -110,7 +114,9 @@ impl ConnState {
             Self::Attached { session, epoch } | Self::Parting { session, epoch, .. } => {
                 Some((session, epoch))
             }
-            Self::Fresh | Self::Attaching { .. } | Self::ReadOnly { .. } => None,
+            Self::Fresh | Self::Attaching { .. } | Self::ReadOnly { .. } | Self::Sessionless => {
+                None
+            }
         }
     }
 }

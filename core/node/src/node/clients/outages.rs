@@ -38,7 +38,7 @@ impl Outages {
     pub(super) fn count(&mut self, client: &Conn, cause: CloseCause) {
         use CloseCause::{Mirror, Outage, ReadOnlyOver, SnapshotInstalled};
         let is_own = matches!(cause, Outage(_) | SnapshotInstalled | Mirror | ReadOnlyOver);
-        if !is_own || client.state.session().is_none() {
+        if !is_own || client.state.session().is_none_or(|id| id == SessionId(0)) {
             return;
         }
         let mut counts = self.disconnected.iter_mut();
@@ -109,7 +109,11 @@ impl Clients {
         let is_closed = |conn: &ConnId| {
             let needs_leader = matches!(
                 self.conns.get(conn).map(|client| client.state),
-                Some(ConnState::Attaching { .. } | ConnState::Attached { .. })
+                Some(
+                    ConnState::Attaching { .. }
+                        | ConnState::Attached { .. }
+                        | ConnState::Sessionless
+                )
             );
             needs_leader || !serves_readers(replica)
         };

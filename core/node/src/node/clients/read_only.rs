@@ -74,6 +74,9 @@ impl Clients {
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
             NodeRequest::Standard(request) => request,
+            NodeRequest::Sessionless { .. } => {
+                return self.close(conn, CloseCause::Refused, replica);
+            }
             NodeRequest::Resume { request, seen } => {
                 return self.wait(
                     conn,

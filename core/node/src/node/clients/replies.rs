@@ -228,6 +228,12 @@ impl Clients {
                         .push(NodeOutput::ReadyReply { conn, tag, reply });
                     continue;
                 }
+                PendingReply::Unproposed(_, ids, write) => {
+                    match self.propose_sessionless((conn, tag), &ids, *write, replica) {
+                        Ok(()) => return,
+                        Err(failure) => Err(failure),
+                    }
+                }
                 PendingReply::Known(result) => result,
                 PendingReply::Sync(_, path) => Ok(Response::Synced { path }),
                 PendingReply::Read(ids, read) | PendingReply::Latest(_, ids, read) => {

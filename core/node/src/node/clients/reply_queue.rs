@@ -1,6 +1,7 @@
 //! The order of replies on a connection. Each request waits in line until all earlier ones are answered: a write until it
 //! is applied, a linearizable read until its read index is confirmed, and all others until they are first.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
@@ -8,7 +9,7 @@ use bytes::Bytes;
 
 use crate::node::access::Identities;
 use crate::node::cause::{Failure, RefusalCause};
-use crate::request::{Batch, List, Query, Read, Reply, Request, Response};
+use crate::request::{Batch, Expected, List, Op, Query, Read, Reply, Request, Response};
 
 /// The requests of a connection that have no reply yet, oldest first.
 #[derive(Clone)]
@@ -19,6 +20,8 @@ pub(super) struct ReplyQueue(VecDeque<(u64, PendingReply)>);
 pub(super) enum PendingReply {
     /// The write with this number.
     Write(u64),
+    /// A write without a session, which is proposed in its turn and after this confirmation.
+    Unproposed(u64, Identities, Box<(Op, Option<Expected>)>),
     Read(Identities, Read),
     /// A linearizable read, with the number of its confirmation.
     Latest(u64, Identities, Read),
@@ -53,9 +56,10 @@ impl PendingReply {
             | Self::Known(_)
             | Self::Answered(..)
             | Self::Ready(_) => true,
-            Self::Latest(number, ..) | Self::LatestList(number, ..) | Self::Sync(number, _) => {
-                *number <= passed
-            }
+            Self::Latest(number, ..)
+            | Self::LatestList(number, ..)
+            | Self::Sync(number, _)
+            | Self::Unproposed(number, ..) => *number <= passed,
         }
     }
 }

@@ -13,6 +13,7 @@ use super::heirs::Heir;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
 use crate::config::SHORT_REQUEST_BYTES;
+use crate::node::access::Identities;
 use crate::node::cause::{CloseCause, Failure, RefusalCause};
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
@@ -34,6 +35,27 @@ fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool
     let beside_data = || length.saturating_sub(request.data_len());
     let short = SHORT_REQUEST_BYTES as usize;
     (replica.config.request_limit() as usize) < length || short < length && short < beside_data()
+}
+
+/// Checks the limits on the length of a write's command, beside `pending` bytes of others.
+pub(super) fn check_command(
+    request: &WriteRequest,
+    command: &Bytes,
+    ids: &Identities,
+    pending: u64,
+    replica: &Replica,
+) -> Result<(), Failure> {
+    let beside = ids.encoded().len() + BESIDE_REQUEST;
+    // ZooKeeper's clients could not read what they cannot write.
+    if is_too_long(request, command.len().saturating_sub(beside), replica) {
+        return Err(Error::MarshallingError.into());
+    }
+    // The end of a session frees memory, so it is always taken.
+    let bytes = pending + command.len() as u64;
+    if bytes > replica.config.pending_bytes && pending > 0 && !request.closes_session() {
+        return Err(RefusalCause::Busy.into());
+    }
+    Ok(())
 }
 
 impl Clients {
@@ -191,6 +213,25 @@ impl Clients {
         request: &WriteRequest,
         replica: &Replica,
     ) -> Result<(u64, Bytes), Failure> {
+        self.check_write(conn, session, request, replica)?;
+        let pending = self.pending_bytes();
+        let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
+        let number = client.numbered + 1;
+        let command = request.encode((session, epoch, number), &client.ids, &mut self.room);
+        check_command(request, &command, &client.ids, pending, replica)?;
+        client.numbered = number;
+        client.replies.push(tag, PendingReply::Write(number));
+        Ok((number, command))
+    }
+
+    /// Checks the limits on what a write does.
+    pub(super) fn check_write(
+        &mut self,
+        conn: ConnId,
+        session: SessionId,
+        request: &WriteRequest,
+        replica: &Replica,
+    ) -> Result<(), Failure> {
         if !request.is_supported_at(replica.machine.features()) {
             return Err(Error::Unimplemented.into());
         }
@@ -204,36 +245,24 @@ impl Clients {
         {
             return Err(RefusalCause::EphemeralLimit.into());
         }
-        let pending = self.pending_bytes();
         if let Some(reserve) = self.tree_limit.reserve(replica) {
             let growth = request.growth(replica.machine.tree());
-            let unanswered = |id| Some(self.conns.get(self.serving.get(&id)?)?.replies.len());
+            let unanswered = |id| match id {
+                SessionId(0) => Some(self.attaching.len()),
+                _ => Some(self.conns.get(self.serving.get(&id)?)?.replies.len()),
+            };
             if !reserve.admits(growth, session, unanswered, replica) {
                 return Err(RefusalCause::MemoryFull.into());
             }
         }
-        let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
+        let client = self.conns.get(&conn).ok_or(Error::SessionMoved)?;
         if acl::expanded_bytes(request.acls(), client.ids.all()) > EXPANDED_ACL_BYTES {
             return Err(RefusalCause::AclTooLong.into());
         }
         if replica.machine.cost_of_write(request.operations()) > replica.config.write_cost() {
             return Err(RefusalCause::TooMuchWork.into());
         }
-        let number = client.numbered + 1;
-        let beside = client.ids.encoded().len() + BESIDE_REQUEST;
-        let command = request.encode((session, epoch, number), &client.ids, &mut self.room);
-        // ZooKeeper's clients could not read what they cannot write.
-        if is_too_long(request, command.len().saturating_sub(beside), replica) {
-            return Err(Error::MarshallingError.into());
-        }
-        // The end of a session frees memory, so it is always taken.
-        let bytes = pending + command.len() as u64;
-        if bytes > replica.config.pending_bytes && pending > 0 && !request.closes_session() {
-            return Err(RefusalCause::Busy.into());
-        }
-        client.numbered = number;
-        client.replies.push(tag, PendingReply::Write(number));
-        Ok((number, command))
+        Ok(())
     }
 
     /// Refuses a request because of a limit. If it repeats the numbered change `once`, which has taken effect already, the
@@ -264,12 +293,23 @@ impl Clients {
         let Some(&conn) = self.serving.get(&session) else {
             return;
         };
+        let client = self.conns.get(&conn);
+        if client.is_some_and(|client| client.state.attachment() == Some((session, epoch))) {
+            self.answer_write(conn, number, result, replica);
+        }
+    }
+
+    /// Answers a connection's write, which has just been applied.
+    pub(super) fn answer_write(
+        &mut self,
+        conn: ConnId,
+        number: u64,
+        result: Result<Response, Error>,
+        replica: &mut Replica,
+    ) {
         let Some(client) = self.conns.get_mut(&conn) else {
             return;
         };
-        if client.state.attachment() != Some((session, epoch)) {
-            return;
-        }
         let closed = matches!(result, Ok(Response::Closed));
         let zxid = replica.zxid();
         client.applied = number;

@@ -41,5 +41,8 @@ impl Facts {
 
 /// About how much memory watches and sessions need. It counts towards the warning only.
 pub(in crate::node) fn client_bytes(view: View<'_>) -> u64 {
-    WATCH_BYTES * view.watches().len() as u64 + SESSION_BYTES * view.machine().session_count()
+    let sessions = &view.machine().sessions;
+    WATCH_BYTES * view.watches().len() as u64
+        + SESSION_BYTES * sessions.count()
+        + sessions.reply_bytes()
 }

@@ -98,6 +98,7 @@ impl RecentChanges {
     ) {
         let (session, ids) = match command {
             LogCommand::Write { session, ids, .. } => (*session, ids.as_slice()),
+            LogCommand::SessionlessWrite { ids, .. } => (SessionId(0), ids.as_slice()),
             _ => (SessionId(0), &[][..]),
         };
         let ids: Arc<[Identity]> = ids.iter().map(acl::named).collect();
@@ -111,7 +112,7 @@ impl RecentChanges {
             _ => ChangeKind::Deleted,
         };
         self.record_changes(at, (session, &ids), changes, deleted);
-        if let Applied::Wrote { result, .. } = applied {
+        if let Applied::Wrote { result, .. } | Applied::WroteSessionless { result, .. } = applied {
             acls_set(command, result, |path| {
                 self.push_znode(at, (session, &ids), path, ChangeKind::AclSet);
             });
@@ -322,6 +323,7 @@ fn ended_sessions(
 fn is_request(command: &LogCommand) -> bool {
     match command {
         LogCommand::Write { request, .. } => !matches!(request, WriteRequest::Close),
+        LogCommand::SessionlessWrite { .. } => true,
         _ => false,
     }
 }
@@ -332,8 +334,8 @@ fn acls_set(command: &LogCommand, result: &Result<Response, Error>, mut set: imp
         Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),
         result => result.is_ok(),
     };
-    if succeeded && let LogCommand::Write { request, .. } = command {
-        for op in request.operations() {
+    if succeeded {
+        for op in command.operations() {
             if let Op::SetAcl { path, .. } = op {
                 set(path);
             }

@@ -13,6 +13,10 @@ use crate::node::replica::Replica;
 const CATCH_UP_LOGS: u64 = 8;
 /// The most bytes of snapshot for each byte of log.
 const AMPLIFICATION: u64 = 3;
+/// The average size of entries from which a log replays much faster than a tree of its size loads.
+const LARGE_ENTRY: u64 = 16 << 10;
+/// How many times the tree, and at most `NodeConfig::compact_bytes`, a log of those may hold.
+const LARGE_LOGS: u64 = 8;
 /// For how long a leader expects a silent member back: enough to reboot a machine.
 const ABSENCE: Span = Span::from_ms(300_000);
 /// The memory of a log entry beside its encoded bytes.
@@ -181,11 +185,15 @@ impl Snapshots {
             return None;
         }
         // Lessons and recorded runs rely on the paper's rule, which looks at the last snapshot.
-        let proportion = if config.lean {
+        let mut proportion = if config.lean {
             tree / 5 * 2
         } else {
             self.bytes
         };
+        // Large values would rewrite the tree many times per second. The budget bounds their log.
+        if config.lean && self.budget != u64::MAX && bytes > entries.saturating_mul(LARGE_ENTRY) {
+            proportion = proportion.max(tree.min(config.compact_bytes).saturating_mul(LARGE_LOGS));
+        }
         if bytes > least.max(proportion) {
             return Some(Trigger::LogBytes);
         }

@@ -46,6 +46,21 @@ fn a_follower_asks_the_leader() {
 }
 
 #[test]
+fn a_follower_and_the_leader_need_no_round_if_they_are_a_quorum() {
+    for (voters, needs_round) in [(3, false), (5, true)] {
+        let mut configs = Vec::from_iter((1..=voters).map(|node| config(node, voters)));
+        configs[0].spares_messages = true;
+        let mut net = Net::of(configs);
+        net.elect(1);
+        net.settle();
+        net.read(2);
+        net.deliver();
+        let is_answer = |message: &Message| matches!(message, Message::ReadIndexReply { .. });
+        assert_eq!(net.sent(1, 2).into_iter().any(is_answer), !needs_round);
+    }
+}
+
+#[test]
 fn all_reads_of_a_step_share_a_request_and_a_round() {
     let mut net = Net::new(3);
     net.elect(1);

@@ -67,7 +67,9 @@ impl Machine {
     /// are counted when they are made.
     pub(crate) fn cost_of_request(&self, request: &NodeRequest) -> u64 {
         let request = match request {
-            NodeRequest::Standard(request) | NodeRequest::Resume { request, .. } => request,
+            NodeRequest::Standard(request)
+            | NodeRequest::Resume { request, .. }
+            | NodeRequest::Sessionless { request, .. } => request,
             NodeRequest::Read(Batch::One(query)) => {
                 return self.cost_of_one_read(&query.unfiltered());
             }
@@ -264,8 +266,8 @@ impl Machine {
             LogCommand::Clean { znodes } => znodes.len() as u64,
             LogCommand::MarkSilent { sessions, .. } => sessions.len() as u64,
             LogCommand::MarkHeard { sessions } => sessions.len() as u64,
-            LogCommand::Write { request, .. } => {
-                let ops = request.operations();
+            LogCommand::Write { .. } | LogCommand::SessionlessWrite { .. } => {
+                let ops = command.operations();
                 let removed: u64 = ops.iter().map(|op| self.cost_of_removal(op)).sum();
                 self.with_parents(ops.len(), ops.iter().filter_map(child))
                     + removed.min(2 * u64::from(MAX_REMOVED))

@@ -9,8 +9,7 @@ use otterkeeper_protocol::internal::reply_bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::base::hash;
-use crate::config::{KEPT_REPLIES, KEPT_REPLY_BYTES};
-use crate::request::{Error, Response, Stat};
+use crate::request::{Error, ReplyCache, Response, Stat};
 
 /// What a session knows of a numbered change.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -65,8 +64,7 @@ impl Answers {
     pub(crate) fn restored(mut self) -> Option<Self> {
         (self.bytes, self.digest) = self.sums();
         let numbers = || self.kept.iter().map(|kept| kept.number);
-        let fits = self.kept.len() <= KEPT_REPLIES
-            && self.bytes <= KEPT_REPLY_BYTES
+        let fits = ReplyCache::LARGE.holds(self.kept.len(), self.bytes)
             && numbers().is_sorted_by(|one, next| one < next)
             && numbers().all(|number| number <= self.last);
         fits.then_some(self)
@@ -76,6 +74,9 @@ impl Answers {
     pub(crate) fn recall(&mut self, number: u64, answered: u64) -> Recall {
         while let Some(kept) = self.kept.pop_front_if(|kept| kept.number <= answered) {
             self.forget(&kept);
+        }
+        if self.kept.is_empty() {
+            self.kept.shrink_to(ReplyCache::SMALL.replies as usize);
         }
         let recall = self.look_up(number);
         self.last = self.last.max(number);
@@ -94,7 +95,7 @@ impl Answers {
     }
 
     /// Keeps the reply to the latest change. The oldest replies make room.
-    pub(crate) fn keep(&mut self, result: &Result<Response, Error>) {
+    pub(crate) fn keep(&mut self, result: &Result<Response, Error>, cache: ReplyCache) {
         let Some(answer) = Answer::of(result) else {
             return;
         };
@@ -103,12 +104,16 @@ impl Answers {
         self.bytes += kept.answer.bytes();
         self.digest = self.digest.wrapping_add(kept.digest());
         self.kept.push_back(kept);
-        while self.kept.len() > KEPT_REPLIES || self.bytes > KEPT_REPLY_BYTES {
+        while !cache.holds(self.kept.len(), self.bytes) {
             let Some(oldest) = self.kept.pop_front() else {
                 return;
             };
             self.forget(&oldest);
         }
+    }
+
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.bytes
     }
 
     pub(crate) fn digest(&self) -> u64 {
@@ -247,7 +252,7 @@ mod tests {
 
     fn run(answers: &mut Answers, number: u64, result: &Result<Response, Error>) {
         assert_eq!(answers.recall(number, 0), Recall::New);
-        answers.keep(result);
+        answers.keep(result, ReplyCache::SMALL);
         assert!(answers.is_digest_right());
     }
 
@@ -321,7 +326,7 @@ mod tests {
     #[test]
     fn a_reply_of_exactly_the_limit_is_kept() {
         let overhead = Answer::of(&made("")).unwrap().bytes();
-        let longest = made(&"/".repeat((KEPT_REPLY_BYTES - overhead) as usize));
+        let longest = made(&"/".repeat((ReplyCache::SMALL.bytes - overhead) as usize));
         let mut answers = Answers::default();
         run(&mut answers, 1, &longest);
         assert_eq!(answers.recall(1, 0), Recall::Answered(longest));

@@ -418,6 +418,7 @@ fn answers_and_events() {
             ServerFrame::Reply { id, reply } => encode_reply(*id, reply),
             ServerFrame::Event(event) => encode_event(event),
             ServerFrame::Bye(reason) => encode_bye(*reason),
+            ServerFrame::ReplyCache(_) => unreachable!("only binary clients get it"),
         };
         assert_eq!(written, text);
         assert_eq!(decode_server(text), Ok(frame), "{text}");

@@ -277,10 +277,7 @@ enum Use {
 }
 
 fn uses_of(command: &LogCommand) -> Vec<(&str, Use)> {
-    let LogCommand::Write { request, .. } = command else {
-        return Vec::new();
-    };
-    let uses = request
+    let uses = command
         .operations()
         .iter()
         .map(|op| (op.path(), use_of(op)));

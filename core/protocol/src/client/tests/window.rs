@@ -1,6 +1,7 @@
 //! The client has no more writes in flight than its session keeps replies.
 
 use super::*;
+use crate::request::ReplyCache;
 
 #[test]
 fn the_thirty_third_write_and_later_calls_wait_for_a_reply() {
@@ -76,4 +77,42 @@ fn a_burst_waits_its_turn_and_can_be_withdrawn() {
     }
     let later = bench.sent().into_iter().map(|(_, request)| request);
     assert_eq!(Vec::from_iter(later), [request(1_000), request(1_002)]);
+}
+
+/// A client whose server has announced the large cache.
+fn with_large_cache() -> Bench {
+    let mut bench = Bench::attached();
+    let (link, cache) = (bench.client.link, ReplyCache::LARGE);
+    bench.input(Input::ReplyCache { link, cache });
+    bench
+}
+
+#[test]
+fn an_announced_cache_lasts_for_the_session_and_its_replies_are_released() {
+    let mut bench = with_large_cache();
+    (0..500).for_each(|id| bench.call(id, delete()));
+    assert_eq!(bench.sent().len(), 500);
+
+    bench.reconnect();
+    bench.attach(SessionId(5));
+    let repeated = bench.sent();
+    assert_eq!(repeated.len(), 500);
+    for (tag, _) in repeated {
+        bench.answer(tag, 11, Ok(Response::Deleted));
+    }
+    let last = Vec::from_iter(bench.sent().into_iter().map(|(_, request)| request));
+    assert_eq!(last, [once(501, 500, Request::Multi(Vec::new()))]);
+
+    bench.reconnect();
+    bench.attach(SessionId(6));
+    (500..600).for_each(|id| bench.call(id, delete()));
+    assert_eq!(bench.sent().len(), 32);
+}
+
+#[test]
+fn large_values_do_not_use_the_announced_cache() {
+    let mut bench = with_large_cache();
+    let set = Request::Write(Op::set_data("/a", Some(vec![0; 10_000].into()), -1));
+    (0..100).for_each(|id| bench.call(id, set.clone()));
+    assert_eq!(bench.sent().len(), 32);
 }

@@ -1,6 +1,6 @@
 //! Moves the entries that were set aside back into their queue.
 //!
-//! Each move is one transaction, so it neither loses nor copies an entry. The entries are listed
+//! Entries move in transactions, so none is lost or copied. The entries are listed
 //! once, so a job that fails again meanwhile stays aside.
 
 use alloc::format;
@@ -15,16 +15,24 @@ use super::names::{receipt, split};
 use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::recipe::ensure::{Ensure, Ensured};
-use crate::recipe::requests::{Answer, answer, create, first_failure, join, read};
+use crate::recipe::requests::{
+    Answer, answer, create, first_failure, is_too_large, join, next_batch_bytes,
+};
 use crate::recipe::steps::{Out, Recipe, RecipeStatus, Steps};
-use crate::request::{CreateMode, Error, Op, Read, ReadKind, Request, Response};
+use crate::request::reply_cache::most_reply_bytes;
+use crate::request::{CreateMode, Error, Op, Read, ReadKind, ReplyCache, Request, Response};
 use crate::service::path;
 
-/// The operations of a move.
-const CHECK_MARKER: usize = 0;
-const CREATE_ENTRY: usize = 1;
-const DELETE_ENTRY: usize = 2;
-const CREATE_CLAIM: usize = 3;
+/// The operations that move one entry. A transaction first checks the marker, and then has these
+/// for each of its entries.
+const CREATE_ENTRY: usize = 0;
+const DELETE_ENTRY: usize = 1;
+const CREATE_CLAIM: usize = 2;
+const OPERATIONS: usize = 4;
+
+/// Limits of one transaction: its entries, and its bytes.
+const BATCH: usize = 200;
+const BATCH_BYTES: usize = 512 << 10;
 
 /// An event from a [`Retry`]. The last one is `Done` or `Failed`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,8 +53,9 @@ enum State {
     Listing,
     Marking,
     Ensuring(Ensure, String),
-    Reading,
-    Moving,
+    /// So many of the next entries are being read, or moved.
+    Reading(usize),
+    Moving(usize),
 }
 
 /// One pass over the set-aside entries of a queue. It leaves an ephemeral znode until the session
@@ -62,6 +71,11 @@ pub struct Retry {
     is_marked: bool,
     /// The entries that are left, the next one last.
     names: Vec<String>,
+    /// The most entries in the next transaction.
+    batch: usize,
+    /// The bytes of the transaction in flight, and of the longest one that has succeeded.
+    sent: usize,
+    accepted: usize,
     state: State,
 }
 
@@ -77,6 +91,9 @@ impl Retry {
             failed_claims,
             is_marked: false,
             names: Vec::new(),
+            batch: 16,
+            sent: 0,
+            accepted: 0,
             state: State::Idle,
         }
     }
@@ -92,8 +109,10 @@ impl Retry {
         if self.names.is_empty() {
             out.emit(RetryEvent::Done);
         } else if self.is_marked {
-            out.ask(read(ReadKind::Data, self.current(), false));
-            self.state = State::Reading;
+            let count = self.batch.min(self.names.len());
+            let reads = (0..count).map(|position| Read::new(ReadKind::Data, self.entry(position)));
+            out.ask(Request::MultiRead(reads.collect()));
+            self.state = State::Reading(count);
         } else {
             let marker = self.marker.clone();
             out.ask(create(marker, Bytes::new(), CreateMode::Ephemeral));
@@ -101,48 +120,98 @@ impl Retry {
         }
     }
 
-    fn next_entry(&mut self, event: Option<RetryEvent>, out: &mut Out<RetryEvent>) {
-        out.events.extend(event);
-        self.names.pop();
+    fn skip(&mut self, position: usize, out: &mut Out<RetryEvent>) {
+        self.names.remove(self.names.len() - 1 - position);
         self.proceed(out);
     }
 
-    /// The path of the entry whose turn it is.
-    fn current(&self) -> String {
-        let name = self.names.last().map_or("", String::as_str);
-        join(&self.failed_entries, name)
+    /// The path of the entry that has so many others before it.
+    fn entry(&self, position: usize) -> String {
+        join(
+            &self.failed_entries,
+            &self.names[self.names.len() - 1 - position],
+        )
     }
 
-    fn move_back(&mut self, data: Option<Bytes>, version: i32, out: &mut Out<RetryEvent>) {
-        let entry = self.current();
+    /// Moves the next entries, which have just been read.
+    fn move_back(&mut self, results: &[Result<Response, Error>], out: &mut Out<RetryEvent>) {
+        let mut ops = vec![Op::Check {
+            path: self.marker.clone(),
+            version: -1,
+        }];
+        let most = next_batch_bytes(self.accepted, BATCH_BYTES);
+        let (mut count, mut bytes, mut reply_bytes) = (0, 0, 0);
+        for result in results.iter().take(self.names.len()) {
+            match result {
+                Ok(Response::Data { data, stat }) => {
+                    let moving = self.operations(count, data.clone(), stat.version);
+                    bytes += moving
+                        .iter()
+                        .map(|op| op.path().len() + op.data_len() + 16)
+                        .sum::<usize>();
+                    reply_bytes += most_reply_bytes(&moving);
+                    if count > 0 && (bytes > most || reply_bytes > ReplyCache::SMALL.bytes) {
+                        break;
+                    }
+                    ops.extend(moving);
+                    (count, self.sent) = (count + 1, bytes);
+                }
+                Err(Error::NoNode) => drop(self.names.remove(self.names.len() - 1 - count)),
+                _ if count > 0 => break,
+                Err(error) => return out.emit(RetryEvent::Failed(*error, self.entry(0))),
+                Ok(_) => return out.emit(RetryEvent::Failed(Error::Unimplemented, self.entry(0))),
+            }
+        }
+        if count == 0 {
+            return self.proceed(out);
+        }
+        out.ask(Request::Multi(ops));
+        self.state = State::Moving(count);
+    }
+
+    fn operations(&self, position: usize, data: Option<Bytes>, version: i32) -> [Op; OPERATIONS] {
+        let entry = self.entry(position);
         let name = path::name(&entry);
         let (prefix, _) = split(name);
         let claim = join(&self.failed_claims, name);
-        let mode = CreateMode::PersistentSequential;
-        out.ask(Request::Multi(vec![
-            Op::Check {
-                path: self.marker.clone(),
-                version: -1,
-            },
-            // The first creation decides which ACL is inherited.
-            Op::create(join(&self.entries, prefix), data, mode),
+        [
+            Op::create(
+                join(&self.entries, prefix),
+                data,
+                CreateMode::PersistentSequential,
+            ),
             Op::delete(entry, version),
             // No operation checks that a znode is absent.
             Op::create(claim.clone(), None, CreateMode::Ephemeral),
             Op::delete(claim, -1),
-        ]));
-        self.state = State::Moving;
+        ]
+    }
+
+    fn moved(&mut self, count: usize, out: &mut Out<RetryEvent>) {
+        out.events.extend(vec![RetryEvent::Moved; count]);
+        self.names.truncate(self.names.len() - count);
+        self.accepted = self.accepted.max(self.sent);
+        self.batch = (3 * count).min(BATCH);
+        self.proceed(out);
     }
 
     fn move_failed(&mut self, operation: usize, error: Error, out: &mut Out<RetryEvent>) {
-        let path = match (operation, error) {
+        let Some(operation) = operation.checked_sub(1) else {
+            return out.emit(RetryEvent::Failed(error, self.marker.clone()));
+        };
+        let position = operation / OPERATIONS;
+        let path = match (operation % OPERATIONS, error) {
             (CREATE_ENTRY, Error::NoNode) => return self.ensure(self.entries.clone(), out),
-            (DELETE_ENTRY, Error::NoNode) => return self.next_entry(None, out),
-            (DELETE_ENTRY, Error::BadVersion) => return self.proceed(out),
+            (DELETE_ENTRY, Error::NoNode | Error::BadVersion) => return self.proceed(out),
             (CREATE_CLAIM, Error::NodeExists) => {
-                return self.next_entry(Some(RetryEvent::Claimed), out);
+                out.emit(RetryEvent::Claimed);
+                return self.skip(position, out);
             }
-            (CHECK_MARKER, _) => &self.marker,
+            // The entries before it can still be moved, as below a quota.
+            _ if position > 0 => {
+                self.batch = position;
+                return self.proceed(out);
+            }
             (CREATE_ENTRY, _) => &self.entries,
             (DELETE_ENTRY, _) => &self.failed_entries,
             _ => &self.failed_claims,
@@ -182,7 +251,7 @@ impl Steps for Retry {
         let result = match (&state, answer(outcome)) {
             (_, Answer::Yes(response)) => Ok(response),
             (_, Answer::No(error)) => Err(error),
-            (State::Moving, Answer::Unknown) => Err(Error::OutcomeUnknown),
+            (State::Moving(_), Answer::Unknown) => Err(Error::OutcomeUnknown),
             // The marker does not outlast the session.
             (_, Answer::Unknown | Answer::Not) => Err(Error::SessionExpired),
         };
@@ -208,16 +277,19 @@ impl Steps for Retry {
             }
             (State::Marking, Err(Error::NoNode)) => self.ensure(self.failed_claims.clone(), out),
             (State::Marking, Err(error)) => out.emit(failed(error, &self.failed_claims)),
-            (State::Reading, Ok(Response::Data { data, stat })) => {
-                self.move_back(data.clone(), stat.version, out);
+            (State::Reading(count) | State::Moving(count), Err(error))
+                if count > 1 && is_too_large(error) =>
+            {
+                self.batch = count.div_ceil(4);
+                self.proceed(out);
             }
-            (State::Reading, Err(Error::NoNode)) => self.next_entry(None, out),
-            (State::Reading, Err(error)) => out.emit(failed(error, &self.current())),
-            (State::Moving, Ok(Response::Multi(results))) => match first_failure(results) {
-                None => self.next_entry(Some(RetryEvent::Moved), out),
+            (State::Reading(_), Ok(Response::Multi(results))) => self.move_back(results, out),
+            (State::Reading(_), Err(error)) => out.emit(failed(error, &self.entry(0))),
+            (State::Moving(count), Ok(Response::Multi(results))) => match first_failure(results) {
+                None => self.moved(count, out),
                 Some((operation, error)) => self.move_failed(operation, error, out),
             },
-            (State::Moving, Err(error)) => self.move_failed(CREATE_ENTRY, error, out),
+            (State::Moving(_), Err(error)) => out.emit(failed(error, &self.entries)),
             (_, Ok(_)) => out.emit(failed(Error::Unimplemented, &self.failed_entries)),
         }
     }

@@ -63,7 +63,10 @@ fn the_smallest_limit_up_to_a_contender_counts() {
         let numbered = predecessors.iter().zip(0..);
         let names = Vec::from_iter(numbered.map(|(mark, at)| format!("a{mark}{at:010}")));
         let nearest = Vec::from_iter(names.iter().rev().take(in_the_way));
-        assert_eq!(blockers(&names, 9, Kind::Exclusive, limit), nearest);
+        assert_eq!(
+            blockers(&names, 9, Kind::Exclusive.yields_to(), limit),
+            nearest
+        );
     }
 }
 

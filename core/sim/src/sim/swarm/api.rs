@@ -1,5 +1,6 @@
 //! Clients that use the whole API on a cluster with faults: watches across reconnects, ACLs with
-//! single permissions, ClickHouse Keeper's extensions, `reconfig` and read-only sessions.
+//! single permissions, ClickHouse Keeper's extensions, `reconfig`, read-only sessions, and requests
+//! without a session.
 //!
 //! The workload's oracle can only look for contradictions between replies. Here, a reference model
 //! that shares no code with the state machine executes the committed log, so every reply and every
@@ -35,7 +36,7 @@ use crate::sim::{Faults, HardPaths, Property, Sim, SimSettings};
 /// Long enough for a session to expire.
 const DURATION: Span = Span::from_ms(9_000);
 
-const CLIENTS: [(User, Library, Habit); 7] = [
+const CLIENTS: [(User, Library, Habit); 8] = [
     (User::SUPER, Library::Java, Habit::Reconnects),
     (User::ALICE, Library::Java, Habit::Reconnects),
     (User::BOB, Library::Java, Habit::Reconnects),
@@ -43,6 +44,7 @@ const CLIENTS: [(User, Library, Habit); 7] = [
     (User::ANONYMOUS, Library::Java, Habit::AcceptsReadOnly),
     (User::ALICE, Library::Native, Habit::AcceptsReadOnly),
     (User::BOB, Library::Native, Habit::ReturnsAtExpiry),
+    (User::BOB, Library::Native, Habit::Sessionless),
 ];
 
 /// Runs a new cluster, and adds what came up to `sent` and `hard_paths`.

@@ -29,7 +29,7 @@ use crate::config::Flaw;
 use crate::node::View;
 use crate::recipe::group::GroupMember;
 use crate::recipe::{self, RecipeKind, RecipeOutput, RecipeStatus};
-use crate::request::Request;
+use crate::request::{ReplyCache, Request};
 use crate::sim::cow_vec::CowVec;
 use crate::sim::event::{Call, CallEnd, ClientEvent};
 use crate::sim::verify::oracle::{Oracle, Verdict};
@@ -342,6 +342,21 @@ impl Client {
     pub(crate) fn pace(&mut self, interval: Span) {
         if let Some(worker) = &mut self.worker {
             worker.pace(interval);
+        }
+    }
+
+    /// Handles a member's announcement on a connection.
+    pub(crate) fn announce(
+        &mut self,
+        context: &mut ClientContext<'_>,
+        on: ConnId,
+        cache: ReplyCache,
+    ) -> Verdict {
+        match self.conn {
+            Some((conn, link, _)) if conn == on && self.paused.is_none() => {
+                self.input(context, Input::ReplyCache { link, cache })
+            }
+            _ => Ok(()),
         }
     }
 

@@ -3,14 +3,14 @@
 use core::time::Duration;
 
 use otterkeeper_node::node::View;
-use otterkeeper_node::request::{Acl, Identity, Op, Request};
+use otterkeeper_node::request::{Acl, Identity, Op};
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::service::{acl, path};
 use tokio::time::sleep;
 
 use super::input::Caller;
 use super::refusal::Refusal;
-use super::v1::request_session::Visit;
+use super::v1::visit::Visit;
 use crate::driver::NodeHandle;
 use crate::storage::new_cluster::is_inherited;
 
@@ -105,8 +105,8 @@ async fn make_read_only(node: &NodeHandle) -> Result<(), Refusal> {
         // An ACL that an operator sets meanwhile takes precedence.
         version: 0,
     };
-    let mut session = Visit::open(node.clone(), caller).await?;
-    let reply = session.call(Request::Write(set_acl)).await;
+    let mut session = Visit::for_writing(node.clone(), caller).await?;
+    let reply = session.write(set_acl, None).await;
     session.leave();
     reply?
         .result

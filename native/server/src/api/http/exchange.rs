@@ -18,7 +18,7 @@ use axum::response::Response;
 use futures_util::StreamExt;
 use hyper::Request;
 use otterkeeper_node::flow::{Eviction, Input, Output};
-use otterkeeper_node::request::{self, Read};
+use otterkeeper_node::request;
 use tokio::time::{Sleep, sleep};
 
 use super::arrival::Arrival;
@@ -309,13 +309,12 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
 }
 
 /// Waits until the account has room for the reply to this read.
-pub(super) async fn reserve_reply(read: &Read) -> Result<(), Refusal> {
-    let read = request::Request::Read(read.clone());
+pub(super) async fn reserve_reply(read: &request::Request) -> Result<(), Refusal> {
     let reserve = |exchange: &Rc<Exchange>| {
         let Some((node, account)) = exchange.limits.node().zip(exchange.account.get()) else {
             return Poll::Ready(Ok(()));
         };
-        let bytes = node.reply_bytes(&read).unwrap_or(0);
+        let bytes = node.reply_bytes(read).unwrap_or(0);
         if exchange.update(|it| it.is_exempt) || account.may_build(bytes) {
             exchange.update(|it| (it.reply, it.waiting) = (Reply::Expected(bytes), None));
             return Poll::Ready(Ok(()));
@@ -327,6 +326,16 @@ pub(super) async fn reserve_reply(read: &Read) -> Result<(), Refusal> {
         Poll::Pending
     };
     poll_fn(|_| EXCHANGE.try_with(reserve).unwrap_or(Poll::Ready(Ok(())))).await
+}
+
+/// Gives back the room for a reply, and counts the request as waiting. Refuses it if the server
+/// cannot afford that.
+pub(super) fn begin_waiting() -> Result<(), Refusal> {
+    let begin = |exchange: &Rc<Exchange>| {
+        exchange.update(|request| request.reply = Reply::Unknown);
+        exchange.may_wait().map_err(Refusal::closing)
+    };
+    EXCHANGE.try_with(begin).unwrap_or(Ok(()))
 }
 
 /// Polls for the next piece of a body that has `received` of at most `length` bytes, once the

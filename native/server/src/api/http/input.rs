@@ -49,6 +49,7 @@ pub(super) fn check_path(path: &str) -> Result<(), Refusal> {
 }
 
 /// The client that sends a request, as the node knows clients.
+#[derive(Clone)]
 pub(super) struct Caller {
     pub(super) address: String,
     /// Identities that TLS has proved.

@@ -8,10 +8,10 @@ pub(super) mod figures;
 pub(super) mod leader;
 pub(super) mod members;
 pub(super) mod recording;
-pub(super) mod request_session;
 pub(super) mod status;
 pub(super) mod streaming_body;
 pub(super) mod take_over;
+pub(super) mod visit;
 pub(super) mod znodes;
 
 use std::sync::LazyLock;

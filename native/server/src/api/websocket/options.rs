@@ -17,6 +17,8 @@ pub(crate) struct Options {
     pub(super) early_pongs: bool,
     /// Whether a long binary reply is sent as several messages.
     pub(super) parts: bool,
+    /// Whether a binary client is informed of how many replies its session keeps.
+    pub(super) reply_cache: bool,
     /// Whether this port serves administrators.
     pub(super) takes_token: bool,
 }
@@ -33,6 +35,7 @@ impl Options {
             heartbeat: has("heartbeat"),
             early_pongs: has("early_pongs"),
             parts: has("parts"),
+            reply_cache: has("reply_cache"),
             takes_token,
         }
     }

@@ -108,6 +108,7 @@ pub(super) struct Sink {
     pub(super) node: NodeHandle,
     /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up on them.
     pub(super) wants_causes: bool,
+    pub(super) wants_reply_cache: bool,
 }
 
 impl Sink {
@@ -121,6 +122,7 @@ impl Sink {
         }
         out.connecting = false;
         out.zxid = out.zxid.max(reply.zxid);
+        let is_connected = matches!(reply.result, Ok(Response::Connected { .. }));
         if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
             out.session_ms = Some(*timeout_ms);
         }
@@ -142,6 +144,10 @@ impl Sink {
             }
         };
         out.window.answer(length);
+        if is_connected && self.wants_reply_cache && out.encoding == Encoding::Binary {
+            let cache = self.node.with_view(|view| view.machine().reply_cache());
+            out.push(BINARY, &encode_server(&ServerFrame::ReplyCache(cache)));
+        }
     }
 
     /// Sends the cause of the next binary frame, which has no room for it.

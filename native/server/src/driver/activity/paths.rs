@@ -16,7 +16,9 @@ pub(in crate::driver) fn visit_paths(
     visit: &mut impl FnMut(&str, usize),
 ) {
     match request {
-        NodeRequest::Standard(request) | NodeRequest::Resume { request, .. } => {
+        NodeRequest::Standard(request)
+        | NodeRequest::Resume { request, .. }
+        | NodeRequest::Sessionless { request, .. } => {
             visit_standard(request, tree, visit);
         }
         NodeRequest::Read(queries) => {

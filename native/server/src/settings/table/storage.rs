@@ -58,7 +58,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Is("33554432"),
         purpose: "Log size in bytes that triggers a snapshot, provided that the log is also \
                   larger than both 40 % of the tree and twice --keep-bytes. When writes \
-                  are infrequent, a quarter of this size can trigger one.",
+                  are infrequent, a quarter of this size can trigger one. Within the memory \
+                  budget, large values may grow the log to eight times this size.",
         caution: "Low values keep the disk busy with snapshots; high values use more memory and \
                   slow down startup.",
         value: Value::Size(&(0..=u64::MAX), |server, bytes| {

@@ -8,8 +8,10 @@ use otterkeeper_server::storage::export_format::ZnodeLine;
 use serde::Serialize;
 
 use crate::cli::console::failure::Failure;
-use crate::cli::data::delete::BATCH_BYTES;
 use crate::cli::remote::{Session, first_failure};
+
+/// Approximate size of one transaction in bytes. A request may have a mebibyte.
+pub(super) const BATCH_BYTES: usize = 256 << 10;
 
 /// Limit on the operations of one transaction.
 const BATCH: usize = 1_000;

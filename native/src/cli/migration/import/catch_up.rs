@@ -7,10 +7,9 @@ use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
 
 use super::Import;
-use super::batch::{LOOKUPS, Tally, Znode, existing};
+use super::batch::{BATCH_BYTES, LOOKUPS, Tally, Znode, existing};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::progress::progress;
-use crate::cli::data::delete::BATCH_BYTES;
 use crate::cli::remote::Session;
 
 /// Children created and deleted in one transaction to advance a counter.
@@ -129,7 +128,8 @@ async fn age(
     stat: Option<&Stat>,
 ) -> Result<Moved, Failure> {
     let is_root = znode.path == "/";
-    let Some(stat) = stat.filter(|_| !(is_root && import.keeps_root)) else {
+    let Some(stat) = stat.filter(|_| !(import.resets_versions || is_root && import.keeps_root))
+    else {
         return Ok(Moved::No);
     };
     let ZnodeLine {

@@ -1,7 +1,7 @@
 //! Methods of [`Session`] that print replies, refusals and events, as text or as JSON.
 
 use core::time::Duration;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, BufWriter, IsTerminal, Write};
 use std::time::UNIX_EPOCH;
 
 use base64::Engine;
@@ -76,6 +76,24 @@ impl Session<'_> {
         } else {
             self.print_line(line)
         }
+    }
+
+    /// Prints a line for each item or, if the output is JSON, its value, in few writes.
+    pub(crate) fn print_each<T, L: core::fmt::Display>(
+        &self,
+        items: impl IntoIterator<Item = T>,
+        line: impl Fn(T) -> L,
+        json: impl Fn(T) -> Value,
+    ) -> Result<(), Failure> {
+        let mut out = BufWriter::with_capacity(64 << 10, stdout());
+        let printed = items.into_iter().try_for_each(|item| {
+            if self.remote.is_json() {
+                writeln!(out, "{}", json(item))
+            } else {
+                writeln!(out, "{}", line(item))
+            }
+        });
+        self.written(printed.and_then(|()| out.flush()))
     }
 
     /// Prints bytes without a line end or, if the output is JSON, the value.

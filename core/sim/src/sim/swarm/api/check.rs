@@ -185,7 +185,9 @@ impl Check {
     ) -> Verdict<Outcome> {
         let (tree, user, session) = (&model.at(reply.zxid).tree, self.user, self.session);
         let (plain, seen) = match request {
-            NodeRequest::Standard(plain) => (plain, None),
+            NodeRequest::Standard(plain) | NodeRequest::Sessionless { request: plain, .. } => {
+                (plain, None)
+            }
             NodeRequest::Resume { request, seen } => (request, Some(*seen)),
             NodeRequest::Read(Batch::One(query)) => {
                 let outcome = tree.query(query, user, session);
@@ -381,7 +383,7 @@ impl Check {
 fn needs_leader(request: &NodeRequest) -> bool {
     match request {
         NodeRequest::Standard(Request::List(list)) => list.latest,
-        NodeRequest::Standard(request) => matches!(
+        NodeRequest::Standard(request) | NodeRequest::Sessionless { request, .. } => matches!(
             request,
             Request::Write(_)
                 | Request::Multi(_)

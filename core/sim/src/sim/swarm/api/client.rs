@@ -13,7 +13,7 @@ use super::user::User;
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::node::NodeInput;
+use crate::node::{NodeInput, View};
 use crate::request::{
     Batch, CloseReason, Connect, Error, EventKind, NodeRequest, Once, Password, Read, ReadKind,
     Reply, Request, Response, SetWatches, WatchEvent, WatchKind, WatchMode,
@@ -42,6 +42,8 @@ pub(super) enum Habit {
     AcceptsReadOnly,
     /// Stays away until the leader is about to expire its session.
     ReturnsAtExpiry,
+    /// Has no session to return to, like a client of the HTTP API.
+    Sessionless,
 }
 
 /// What all clients share.
@@ -71,6 +73,15 @@ struct Connection {
     calls: VecDeque<Call>,
     /// Present once the connection has a session.
     check: Option<Check>,
+}
+
+impl Connection {
+    /// Whether its member has accepted it and knows the feature level, and no request was sent yet.
+    fn is_unused(&self, sim: &Sim) -> bool {
+        let is_open =
+            |view: View<'_>| view.client(self.id).is_some() && view.machine().initialised();
+        self.check.is_none() && sim.node(self.node).is_some_and(is_open)
+    }
 }
 
 /// What an application loses with its session.
@@ -124,6 +135,9 @@ impl Client {
         let Some(connection) = &self.connection else {
             return self.connect(world);
         };
+        if self.habit == Habit::Sessionless && connection.is_unused(world.sim) {
+            return self.begin_without_session(world);
+        }
         let is_ready = connection.check.is_some() && connection.calls.len() < PIPELINE;
         if now.since(connection.heard) > READ_TIMEOUT || is_ready && world.rng.chance(60) {
             let (conn, reason) = (connection.id, None);
@@ -143,6 +157,9 @@ impl Client {
     }
 
     fn draw_request(&mut self, world: &mut World<'_>) -> NodeRequest {
+        if self.habit == Habit::Sessionless {
+            return world.requests().sessionless().into();
+        }
         let servers = u64::from(world.sim.settings().nodes);
         let reconfigs = if self.user == User::SUPER { 50 } else { 5 };
         if world.rng.chance(reconfigs) {
@@ -180,7 +197,14 @@ impl Client {
     fn send(&mut self, world: &mut World<'_>, request: NodeRequest) {
         if let Some(connection) = &mut self.connection {
             let (node, conn, after) = (connection.node, connection.id, world.newest);
-            world.sim.guest_asks(node, conn, request.clone());
+            let sent = match request.clone() {
+                NodeRequest::Standard(request) if self.habit == Habit::Sessionless => {
+                    let expected = world.requests().expected(&request);
+                    NodeRequest::Sessionless { request, expected }
+                }
+                request => request,
+            };
+            world.sim.guest_asks(node, conn, sent);
             let seen = self.handle.watches.zxid;
             connection.calls.push_back(Call {
                 request,
@@ -211,9 +235,11 @@ impl Client {
             replaces: self.abandoned.take(),
         };
         let (conn, tag) = (world.sim.guest_connects(node), 0);
-        let request = Request::Connect(connect.clone());
-        let packet = PacketBody::Request { conn, tag, request };
-        world.sim.guest_sends(node, packet);
+        if self.habit != Habit::Sessionless {
+            let request = Request::Connect(connect.clone());
+            let packet = PacketBody::Request { conn, tag, request };
+            world.sim.guest_sends(node, packet);
+        }
         self.connection = Some(Connection {
             id: conn,
             node,
@@ -222,6 +248,21 @@ impl Client {
             calls: VecDeque::new(),
             check: None,
         });
+    }
+
+    fn begin_without_session(&mut self, world: &mut World<'_>) {
+        self.handle = Handle::default();
+        if let Some(connection) = &mut self.connection {
+            connection.check = Some(Check::new(self.user, (SessionId(0), false), true, Index(0)));
+        }
+        self.log_in(world);
+    }
+
+    fn log_in(&mut self, world: &mut World<'_>) {
+        if self.user != User::ANONYMOUS {
+            let (scheme, proof) = ("digest".into(), self.user.credentials().into());
+            self.send(world, Request::Auth { scheme, proof }.into());
+        }
     }
 
     /// How long the leader still waits for this client, if it is the client's habit to wait too.
@@ -324,10 +365,7 @@ impl Client {
             let notice = NodeInput::ZooKeeperClient(connection.id);
             world.sim.notify(connection.node, notice);
         }
-        if self.user != User::ANONYMOUS {
-            let (scheme, proof) = ("digest".into(), self.user.credentials().into());
-            self.send(world, Request::Auth { scheme, proof }.into());
-        }
+        self.log_in(world);
         let watches = Request::SetWatches(self.handle.watches.clone());
         let request = if is_native {
             world.requests().perhaps_inside_transaction(watches)

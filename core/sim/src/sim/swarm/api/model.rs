@@ -11,7 +11,7 @@ use super::tree::{Change, Outcome, Transaction, Tree, parent};
 use super::user::User;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::raft::message::{Entry, Payload};
-use crate::request::{ChangeKind, Error, EventKind, NodeRequest, Once, Op};
+use crate::request::{ChangeKind, Error, EventKind, Expected, NodeRequest, Once, Op};
 use crate::request::{Request, Response};
 use crate::service::command::{LogCommand, Origin, WriteRequest};
 use crate::sim::verify::oracle::{Verdict, broken};
@@ -226,6 +226,16 @@ impl Execution<'_> {
                     self.write(session, User::of(&ids), request);
                 }
             }
+            LogCommand::SessionlessWrite {
+                origin,
+                ids,
+                op,
+                expected,
+            } => {
+                if self.is_new(origin) {
+                    self.sessionless_write(User::of(&ids), op, expected);
+                }
+            }
             LogCommand::Abandon { change } => {
                 if self.model.membership.abandon(change) {
                     self.hard_paths.reconfigs_abandoned += 1;
@@ -242,7 +252,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Whether a connect is in the log for the first time, and not overtaken by a later one.
+    /// Whether a command with a ticket is in the log for the first time, and not overtaken.
     fn is_new(&mut self, origin: Origin) -> bool {
         let processes = self.model.connects.entry(origin.node).or_default();
         let mut known = processes.iter_mut();
@@ -304,6 +314,28 @@ impl Execution<'_> {
             }
         };
         self.answer(session, user, request.into(), outcome);
+    }
+
+    fn sessionless_write(&mut self, user: User, op: Op, expected: Option<Expected>) {
+        let (session, found) = (SessionId(0), self.step.tree.get(op.path()));
+        let is_other = found.zip(expected).is_some_and(|(znode, expected)| {
+            znode.stat.czxid != expected.czxid
+                || expected
+                    .pzxid
+                    .is_some_and(|pzxid| pzxid != znode.stat.pzxid)
+        });
+        let is_refused = is_other && matches!(op, Op::SetData { .. } | Op::Delete { .. });
+        let write = Request::Write(op);
+        let outcome = if is_refused {
+            self.hard_paths.writes_to_a_replaced_znode += 1;
+            match self.begin(session, user).write(&write) {
+                Err(Error::NoAuth) => Err(Error::NoAuth),
+                _ => Err(Error::BadVersion),
+            }
+        } else {
+            self.change_tree(session, user, &write)
+        };
+        self.answer(session, user, write.into(), outcome);
     }
 
     fn plain_write(

@@ -15,8 +15,8 @@ use super::user::User;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::rng::Rng;
 use crate::request::{
-    Acl, Batch, Change, CreateMode, List, NodeRequest, Op, Query, Read, ReadKind, Reconfig,
-    Request, Subject, WatchKind, WatchMode,
+    Acl, Batch, Change, CreateMode, Expected, List, NodeRequest, Op, Query, Read, ReadKind,
+    Reconfig, Request, Subject, WatchKind, WatchMode,
 };
 
 const PATHS: [&str; 8] = [
@@ -85,6 +85,36 @@ impl Requests<'_> {
             }
         };
         request.into()
+    }
+
+    /// A request that needs no session.
+    pub(super) fn sessionless(&mut self) -> Request {
+        match self.rng.below(10) {
+            0..3 => Request::Sync { path: self.path() },
+            3 => self.add_watch(None),
+            _ => loop {
+                match self.op() {
+                    Op::Check { .. } => {}
+                    Op::Create { mode, .. } if mode.is_ephemeral() => {}
+                    op => break Request::Write(op),
+                }
+            },
+        }
+    }
+
+    /// The znode that a write's path had a while ago, if there was one.
+    pub(super) fn expected(&mut self, request: &Request) -> Option<Expected> {
+        let past = Index(self.model.zxid().0.saturating_sub(self.rng.below(60)));
+        let stat = self
+            .model
+            .at(past)
+            .tree
+            .get(request.ops()?.first()?.path())?
+            .stat;
+        Some(Expected {
+            czxid: stat.czxid,
+            pzxid: self.rng.chance(500).then_some(stat.pzxid),
+        })
     }
 
     /// Half of the time, makes a watch resume after only some changes of its transaction.

@@ -40,6 +40,11 @@ impl Demand {
                 demand.add_request(request, view);
                 demand.is_load = true;
             }
+            NodeRequest::Sessionless { request, .. } => {
+                demand.add_request(request, view);
+                // The driver limits their rate.
+                demand.is_load = false;
+            }
             NodeRequest::Read(batch) => {
                 demand.is_multi_read = matches!(batch, Batch::Multi(_));
                 for query in batch.parts() {

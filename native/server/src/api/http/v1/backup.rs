@@ -7,11 +7,10 @@ use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_node::node::Outage;
-use otterkeeper_node::request::Request;
 use serde::Deserialize;
 
-use super::request_session::Visit;
 use super::streaming_body::Slot;
+use super::visit::Visit;
 use crate::api::http::arrival::Arrival;
 use crate::api::http::guard::Clearance;
 use crate::api::http::input::{Caller, Params, flag};
@@ -59,14 +58,10 @@ pub(super) async fn catch_up(node: &NodeHandle, caller: Caller, old: bool) -> Re
         let why = "its data does not match its digest: use another member";
         return Err(Refusal::unavailable(why));
     }
-    // A session writes to the log, and on a failing disk that would end the last good copy.
+    // A member with a failing disk may serve no clients, but can have the last good copy.
     let is_failing = Damage::is_repairing() || Damage::Directory.is_open();
     if old || is_failing && node.with_view(|view| view.has_every_write()) {
         return Ok(());
     }
-    let mut visit = Visit::open(node.clone(), caller).await?;
-    let path = "/".to_owned();
-    visit.call(Request::Sync { path }).await?;
-    visit.end().await;
-    Ok(())
+    Visit::for_reading(node.clone(), caller).await?.sync().await
 }

@@ -1,0 +1,273 @@
+//! The connection to the node for one HTTP request. It has no session, unless it must write below
+//! feature level 6.
+
+use core::time::Duration;
+use std::rc::Rc;
+
+use axum::http::StatusCode;
+use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::node::{CloseCause, RefusalCause};
+use otterkeeper_node::request::{
+    CloseReason, Connect, CreateMode, Error, Expected, NodeRequest, Op, Reply, Request, Stat,
+    WatchCursor, WatchEvent,
+};
+use tokio::sync::{Notify, mpsc};
+use tokio::task::spawn_local;
+use tokio::time::timeout;
+
+use crate::api::http::input::Caller;
+use crate::api::http::refusal::Refusal;
+use crate::api::refusal_cause;
+use crate::driver::{ClientSink, NodeHandle, Served};
+
+/// Time in which the cluster must answer one request.
+const REPLY_LIMIT: Duration = Duration::from_secs(10);
+/// The timeout of a session whose server fails before it is closed. The server raises it to its
+/// own minimum.
+const TIMEOUT_MS: u32 = 1_000;
+const TOUCH_EVERY: Duration = Duration::from_millis(250);
+
+enum Heard {
+    Reply(Reply, Option<RefusalCause>),
+    Event(WatchEvent),
+    Hangup(CloseCause),
+}
+
+/// An open connection.
+pub(in crate::api::http) struct Visit {
+    node: NodeHandle,
+    conn: ConnId,
+    has_session: bool,
+    heard: mpsc::UnboundedReceiver<Heard>,
+    resumed: Rc<Notify>,
+    /// Makes a server that stops wait for the outcome.
+    _served: Served,
+}
+
+/// The node's end of a [`Visit`]. Its queue has one reply at most, because each request waits for
+/// the one before, or the events of one step.
+struct Sink(mpsc::UnboundedSender<Heard>, Rc<Notify>);
+
+impl ClientSink for Sink {
+    fn reply(&mut self, _: u64, reply: Reply) {
+        // The HTTP client may have gone.
+        let _ = self.0.send(Heard::Reply(reply, None));
+    }
+
+    fn refuse(&mut self, _: u64, reply: Reply, cause: RefusalCause) {
+        let _ = self.0.send(Heard::Reply(reply, Some(cause)));
+    }
+
+    fn event(&mut self, event: WatchEvent, _: WatchCursor) {
+        let _ = self.0.send(Heard::Event(event));
+    }
+
+    fn hangup(&mut self, cause: CloseCause) {
+        let _ = self.0.send(Heard::Hangup(cause));
+        self.resume();
+    }
+
+    fn resume(&mut self) {
+        self.1.notify_one();
+    }
+}
+
+/// Why the node serves no request.
+fn unavailable(cause: CloseCause) -> Refusal {
+    Refusal::unavailable(match refusal_cause::of_close(cause) {
+        Some(why) => why,
+        None if CloseReason::from(cause) == CloseReason::Leaderless => {
+            "there is no leader: a majority of the members must be running and able to reach each other"
+        }
+        None => "this server is catching up, or too busy: try again, or use another member",
+    })
+}
+
+impl Visit {
+    /// Opens a connection that does not write.
+    pub(in crate::api::http) async fn for_reading(
+        node: NodeHandle,
+        caller: Caller,
+    ) -> Result<Self, Refusal> {
+        Self::open(node, caller, false).await
+    }
+
+    /// Opens a connection that may write. End it with [`Visit::leave`].
+    pub(in crate::api::http) async fn for_writing(
+        node: NodeHandle,
+        caller: Caller,
+    ) -> Result<Self, Refusal> {
+        let has_session = node.with_view(|view| !view.machine().accepts_sessionless_writes());
+        Self::open(node, caller, has_session).await
+    }
+
+    async fn open(node: NodeHandle, caller: Caller, has_session: bool) -> Result<Self, Refusal> {
+        // Once a write is submitted, a hangup no longer proves that nothing was changed.
+        node.with_view(|view| match view.outage() {
+            _ if view.machine().is_mirror() => Err(unavailable(CloseCause::Mirror)),
+            Some(outage) => Err(unavailable(CloseCause::Outage(outage))),
+            None => Ok(()),
+        })?;
+        let Caller {
+            address,
+            verified,
+            proofs,
+        } = caller;
+        let (sender, heard) = mpsc::unbounded_channel();
+        let resumed = Rc::new(Notify::new());
+        let conn = node.open_for_request(address, Box::new(Sink(sender, Rc::clone(&resumed))));
+        for identity in verified {
+            node.identify(conn, identity);
+        }
+        let mut visit = Self {
+            _served: node.serving(),
+            node,
+            conn,
+            has_session,
+            heard,
+            resumed,
+        };
+        if has_session {
+            visit
+                .call(Request::Connect(Connect::new(TIMEOUT_MS)))
+                .await?;
+        }
+        for (scheme, proof) in proofs {
+            let proof = proof.into();
+            let reply = visit.call(Request::Auth { scheme, proof }).await?;
+            reply
+                .result
+                .map_err(|error| Refusal::of(error, "the Authorization header"))?;
+        }
+        Ok(visit)
+    }
+
+    /// The greatest number of elements in the path of a znode.
+    pub(in crate::api::http) fn max_depth(&self) -> usize {
+        self.node
+            .with_view(|view| view.settings().max_depth as usize)
+    }
+
+    /// A znode's kind and Stat in this member's tree, which may be out of date.
+    pub(in crate::api::http) fn look(&self, path: &str) -> Option<(CreateMode, Stat)> {
+        self.node.with_view(|view| {
+            let znode = view.machine().tree().get(path)?;
+            Some((znode.mode(), znode.stat()))
+        })
+    }
+
+    /// Waits until this member has applied every write that was acknowledged before the call.
+    pub(in crate::api::http) async fn sync(&mut self) -> Result<(), Refusal> {
+        let path = String::new();
+        self.call(Request::Sync { path }).await.map(drop)
+    }
+
+    /// Sends a request and waits for its reply.
+    pub(in crate::api::http) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
+        self.submit(request, None, 0).await
+    }
+
+    /// Sends a write that may replace or delete only the expected znode. With a session, that is
+    /// checked just before the write, and not atomically.
+    pub(in crate::api::http) async fn write(
+        &mut self,
+        mut op: Op,
+        expected: Option<Expected>,
+    ) -> Result<Reply, Refusal> {
+        let bytes = op.path().len() + op.data_len();
+        self.wait_for_room(bytes).await?;
+        if self.has_session {
+            op = self
+                .node
+                .with_view(|view| view.machine().expecting(op, expected));
+        }
+        self.submit(Request::Write(op), expected, bytes).await
+    }
+
+    async fn submit(
+        &mut self,
+        request: Request,
+        expected: Option<Expected>,
+        bytes: usize,
+    ) -> Result<Reply, Refusal> {
+        let is_write = matches!(request, Request::Write(_));
+        let request = if self.has_session {
+            request.into()
+        } else {
+            NodeRequest::Sessionless { request, expected }
+        };
+        self.node.count_bytes(self.conn, bytes);
+        self.node.submit(self.conn, 0, request, bytes);
+        match timeout(REPLY_LIMIT, self.heard.recv()).await {
+            Ok(Some(Heard::Reply(reply, cause))) => self.explained(reply, cause),
+            Ok(Some(Heard::Hangup(CloseCause::AuthFailed))) => Err(Refusal::new(
+                StatusCode::UNAUTHORIZED,
+                Error::AuthFailed.name(),
+                Error::AuthFailed.to_string(),
+            )),
+            _ if is_write => Err(Refusal::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                Error::OutcomeUnknown.name(),
+                "the cluster did not respond in time: the change may have been applied, so check before you retry",
+            )),
+            Ok(Some(Heard::Hangup(cause))) => Err(unavailable(cause)),
+            _ => Err(Refusal::unavailable("the cluster did not respond in time")),
+        }
+    }
+
+    /// Waits for an event of the connection's watch. Returns `None` once the node has hung up.
+    pub(in crate::api::http) async fn next_event(&mut self) -> Option<WatchEvent> {
+        match self.heard.recv().await? {
+            Heard::Event(event) => Some(event),
+            Heard::Reply(..) | Heard::Hangup(_) => None,
+        }
+    }
+
+    /// Lets a large write wait for its turn, as on the other protocols.
+    async fn wait_for_room(&self, length: usize) -> Result<(), Refusal> {
+        let turn = async {
+            while length >= self.node.flow().large && !self.node.takes_write(self.conn, length) {
+                // A session is short, and must not expire meanwhile.
+                self.node.touch(self.conn);
+                let _ = timeout(TOUCH_EVERY, self.resumed.notified()).await;
+            }
+        };
+        timeout(REPLY_LIMIT, turn).await.map_err(|_| {
+            Refusal::throttled(
+                "too many writes are waiting to be committed: try again later".into(),
+            )
+        })
+    }
+
+    /// The reply, or a refusal that names the limit that the request has met.
+    fn explained(&self, reply: Reply, cause: Option<RefusalCause>) -> Result<Reply, Refusal> {
+        if let Err(error @ Error::SessionClosedRequireSaslAuth) = reply.result {
+            return Err(Refusal::of(error, ""));
+        }
+        if let Err(error) = reply.result
+            && let Some(message) = cause.and_then(|it| refusal_cause::of_request(&self.node, it))
+        {
+            if cause == Some(RefusalCause::RateLimit) {
+                return Err(Refusal::throttled(message));
+            }
+            let mut refusal = Refusal::of(error, "");
+            refusal.message = message;
+            return Err(refusal);
+        }
+        Ok(reply)
+    }
+
+    /// Closes any session, without making the HTTP client wait for that.
+    pub(in crate::api::http) fn leave(mut self) {
+        if self.has_session {
+            // Without a reply, the session expires.
+            spawn_local(async move { drop(self.call(Request::Close).await) });
+        }
+    }
+}
+
+impl Drop for Visit {
+    fn drop(&mut self) {
+        self.node.gone(self.conn);
+    }
+}

@@ -1,0 +1,192 @@
+//! What scripts rely on: fresh reads, conditions, long polls and registrations that expire.
+
+use std::io::Write;
+use std::net::TcpStream;
+use std::thread::scope;
+
+use otterkeeper_tests::process::{Cluster, Reply, Request, metric, otterkeeper, wait_until};
+
+use super::{ask, check};
+
+/// One member's znodes.
+#[derive(Clone, Copy)]
+struct Znodes<'a>(&'a str);
+
+impl Znodes<'_> {
+    fn send(self, line: &str, header: &str, body: &str, code: u16) -> Reply {
+        let line = line.replacen(' ', " /api/v1/znodes", 1);
+        let headers = Vec::from_iter((!header.is_empty()).then_some(header));
+        check(self.0, &line, &headers, body.as_bytes(), code)
+    }
+
+    fn committed(self) -> u64 {
+        let status = ask(self.0, "GET /api/v1/status", &[], b"").json();
+        status["committed"].as_str().unwrap().parse().unwrap()
+    }
+
+    fn wait_for_watches(self, count: usize) {
+        let watches = || ask(self.0, "GET /api/v1/watches", &[], b"").json();
+        let found = || watches()["watches"].as_array().map(Vec::len);
+        wait_until("the polls' watches", found, |found| *found == Some(count));
+    }
+
+    /// The response to a poll, during which `change` runs.
+    fn poll(self, path: &str, header: &str, code: u16, change: impl FnOnce()) -> Reply {
+        self.wait_for_watches(0);
+        scope(|threads| {
+            let line = format!("GET {path}&wait=20s");
+            let poll = threads.spawn(move || self.send(&line, header, "", code));
+            self.wait_for_watches(1);
+            change();
+            poll.join().unwrap()
+        })
+    }
+}
+
+fn condition(name: &str, reply: &Reply) -> String {
+    let tag = reply
+        .head
+        .lines()
+        .find_map(|line| line.strip_prefix("etag: "));
+    format!("{name}: {}", tag.expect("an ETag"))
+}
+
+#[test]
+fn a_read_sees_the_last_write_and_only_that_write_is_logged() {
+    let cluster = Cluster::start(3);
+    let member = |number: usize| Znodes(&cluster.member(number % 3).http);
+    member(0).send("PUT /flag", "", "", 201);
+    let leader = member(cluster.wait_for_leader());
+    let before = leader.committed();
+    for number in 0..60 {
+        member(number).send("PUT /flag", "", &number.to_string(), 200);
+        let read = member(number / 3).send("GET /flag?raw", "", "", 200);
+        assert_eq!(read.body, number.to_string());
+    }
+    // An election adds an entry, and a member that lags may try to create the znode.
+    assert!(leader.committed() - before < 70);
+    let bytes = || metric(leader.0, "log_bytes").unwrap();
+    let before = bytes();
+    leader.send("PUT /flag", "", &"x".repeat(500_000), 200);
+    assert!(bytes() - before < 600_000);
+    leader.send("GET /flag?local", "", "", 200);
+    leader.send("GET /flag?local&latest", "", "", 400);
+}
+
+#[test]
+fn an_etag_matches_neither_a_new_znode_nor_another_list() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    let first = condition(
+        "If-Match",
+        &znodes.send("PUT /lock", "If-None-Match: *", "", 201),
+    );
+    znodes.send("DELETE /lock", &first, "", 204);
+    let second = condition(
+        "If-Match",
+        &znodes.send("PUT /lock", "If-None-Match: *", "", 201),
+    );
+    znodes.send("DELETE /lock", &first, "", 412);
+    znodes.send("PUT /lock", &first, "", 412);
+
+    let list = condition("If-Match", &znodes.send("GET /lock?children", "", "", 200));
+    znodes.send("PUT /lock/child", "", "", 201);
+    znodes.send("PUT /lock", &list, "", 412);
+    znodes.send("PUT /lock", &second, "", 200);
+    znodes.send("PUT /lock", "If-Match: \"1\"", "", 200);
+}
+
+#[test]
+fn a_poll_misses_no_change() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    let known = |reply: &Reply| condition("If-None-Match", reply);
+    let put = |line, body, code| drop(znodes.send(line, "", body, code));
+    let missing = znodes.send("GET /a?raw&wait=20s", "If-None-Match: \"start\"", "", 404);
+    let one = znodes.poll("/a?raw", &known(&missing), 200, || {
+        put("PUT /a", "one", 201)
+    });
+    assert_eq!(one.body, "one");
+    znodes.send("GET /a?raw&wait=50ms", &known(&one), "", 304);
+    put("PUT /a", "two", 200);
+    assert_eq!(
+        znodes
+            .send("GET /a?raw&wait=20s", &known(&one), "", 200)
+            .body,
+        "two"
+    );
+
+    let names = znodes.send("GET /a?children", "", "", 200);
+    let names = znodes.poll("/a?children", &known(&names), 200, || {
+        put("PUT /a/b", "", 201)
+    });
+    assert_eq!(names.json()["names"][0], "b");
+    let page = znodes.send("GET /a?children&data", "", "", 200);
+    let page = znodes.poll("/a?children&data", &known(&page), 200, || {
+        put("PUT /a/b", "new", 200);
+    });
+    assert_eq!(page.json()["znodes"][0]["data"]["text"], "new");
+    let child = znodes.send("GET /a/b", "", "", 200);
+    znodes.poll("/a/b?raw", &known(&child), 404, || {
+        put("DELETE /a/b", "", 204)
+    });
+    assert_eq!(znodes.send("GET /a?raw&wait=50ms", "", "", 200).body, "two");
+    for query in [
+        "wait=30",
+        "wait=1h",
+        "wait=1s&local",
+        "data",
+        "children&after=a",
+    ] {
+        znodes.send(&format!("GET /a?{query}"), "", "", 400);
+    }
+}
+
+#[test]
+fn a_poll_counts_as_a_request_until_its_client_leaves() {
+    let cluster = Cluster::start_with(1, &["--connections-per-address=1"]);
+    let znodes = Znodes(&cluster.member(0).http);
+    let poll = Request::new(znodes.0, "GET /api/v1/znodes/a?wait=60s").http_1_1();
+    let mut stream = TcpStream::connect(znodes.0).unwrap();
+    stream.write_all(poll.head().as_bytes()).unwrap();
+    znodes.wait_for_watches(1);
+    znodes.send("GET /a", "", "", 429);
+    drop(stream);
+    znodes.wait_for_watches(0);
+    znodes.send("GET /a", "", "", 404);
+}
+
+#[test]
+fn a_registration_expires_and_never_becomes_permanent() {
+    let cluster = Cluster::start(1);
+    let znodes = Znodes(&cluster.member(0).http);
+    znodes.send("PUT /web/long?parents&ttl=1h", "", "old", 201);
+    znodes.send("PUT /web/long?parents&ttl=1h", "", "new", 200);
+    znodes.send("PUT /web/long?ttl=2h", "", "", 409);
+    znodes.send("PUT /web?ttl=1h", "", "", 409);
+    let (server, acl) = (znodes.0, "world:anyone:r");
+    assert!(
+        otterkeeper(&["create", "/kept", "", acl, "--server", server])
+            .status
+            .success()
+    );
+    znodes.send("PUT /kept?ttl=1h", "", "", 403);
+    znodes.send("PUT /web/none?ttl=1h", "If-Match: *", "", 412);
+    znodes.send("PUT /web/none?ttl=0s", "", "", 400);
+    let short = znodes.send("PUT /web/short?ttl=200ms", "", "", 201);
+    znodes.send(
+        "GET /web/short?wait=20s",
+        &condition("If-None-Match", &short),
+        "",
+        404,
+    );
+    let page = znodes.send("GET /web?children&data", "", "", 200).json();
+    assert_eq!(page["znodes"][0]["data"]["text"], "new");
+    let rest = znodes
+        .send("GET /web?children&data&after=long", "", "", 200)
+        .json();
+    assert_eq!(
+        (&rest["znodes"], &rest["more"]),
+        (&serde_json::json!([]), &false.into())
+    );
+}
