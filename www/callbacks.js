@@ -79,13 +79,22 @@ export function reserveClipboard() {
 
 /** How long the page waits before it asks again for the stream of a server that was lost, in ms. */
 const AGAIN = 2_000;
+/** After this silence, the page says that it hears nothing. A server reports twice a second. */
+const SILENT = 4_000;
+/** After this silence, it gives up its connections, which may never fail by themselves. */
+const LOST = 10_000;
+
+/** Cancels the requests to a server that is lost. */
+let requests = new AbortController();
 
 const bearer = (token) => (token ? { authorization: `Bearer ${token}` } : {});
+const isJson = (answer) => answer.headers.get("content-type")?.startsWith("application/json");
+const refusal = async (answer) => (isJson(answer) ? answer.json() : { message: await answer.text() });
 
-/** Reads server-sent events until they end. An `EventSource` could not send the token. */
+/** Reads server-sent events until they end, or returns the refusal. An `EventSource` could not send the token. */
 async function events(path, token, signal, heard) {
   const answer = await fetch(path, { headers: { ...bearer(token), accept: "text/event-stream" }, cache: "no-store", signal });
-  if (!answer.ok) return;
+  if (!answer.ok) return refusal(answer);
   const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ; ) {
     const { done, value } = await reader.read();
@@ -97,62 +106,79 @@ async function events(path, token, signal, heard) {
 }
 
 /**
- * Calls back with each state of the real cluster that the server streams, and with `undefined` while it is lost. `token`
- * gives the admin token for each attempt. A page in the background costs the servers nothing.
+ * Calls back with each state of the real cluster that the server streams, with its refusal, or with `undefined` while it
+ * is silent. `token` gives the admin token for each attempt, and the result starts a new attempt. A page in the
+ * background costs the servers nothing.
  */
 export function follow(path, token, heard) {
-  let stream;
-  const look = async () => {
-    if (document.hidden) {
-      stream?.abort();
-      stream = undefined;
-    }
-    if (document.hidden || stream) return;
+  let stream, timers = [];
+  const schedule = (...tasks) => {
+    timers.forEach(clearTimeout);
+    timers = tasks.map(([task, ms]) => setTimeout(task, ms));
+  };
+  const giveUp = () => {
+    requests.abort();
+    requests = new AbortController();
+    start();
+  };
+  const listen = () => schedule([heard, SILENT], [giveUp, LOST]);
+  const start = async () => {
+    stream?.abort();
+    if (document.hidden) return schedule();
     stream = new AbortController();
     const { signal } = stream;
-    await events(path, token(), signal, heard).catch((error) => {
+    listen();
+    const refused = await events(path, token(), signal, (state) => {
+      listen();
+      heard(state);
+    }).catch((error) => {
       // A broken connection is a TypeError. Anything else is a fault of the page.
       if (!signal.aborted && !(error instanceof TypeError)) reportError(error);
     });
     if (signal.aborted) return;
-    stream.abort();
-    stream = undefined;
-    setTimeout(look, AGAIN);
-    heard();
+    schedule([start, AGAIN]);
+    heard(refused);
   };
-  document.addEventListener("visibilitychange", look);
-  look();
+  document.addEventListener("visibilitychange", start);
+  start();
+  return start;
 }
 
-/** Sends a request to the server, and calls back with its answer, read as JSON. The browser saves a file. */
-export async function ask(method, path, token, body, done) {
-  try {
-    const answer = await fetch(path, { method, headers: bearer(token), body: body || undefined });
-    if (answer.headers.get("content-type")?.startsWith("application/json")) return done(await answer.json());
-    if (answer.status === 204) return done({});
-    if (!answer.ok) return done({ message: await answer.text() });
-    const link = document.createElement("a");
-    link.href = URL.createObjectURL(await answer.blob());
-    const name = path.split("/").pop();
-    link.download = name === "flight" ? "otterkeeper.flight" : `${name}.otterkeeper`;
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
-    done({});
-  } catch (error) {
-    done({ message: String(error) });
-  }
+/** Sends a request to the server, and calls back with its JSON or its bytes, or with `undefined` if it does not reply. */
+export function ask(method, path, token, body, done) {
+  const exchange = async () => {
+    // The supervisor of `otterkeeper dev` outlives the node whose stream it relays.
+    const signal = path.startsWith("api/v1/dev") ? undefined : requests.signal;
+    const answer = await fetch(path, { method, headers: bearer(token), body: body || undefined, signal });
+    if (!answer.ok) return refusal(answer);
+    if (isJson(answer)) return answer.json();
+    if (method === "GET") return new Uint8Array(await answer.arrayBuffer());
+    if (answer.status !== 204) save(await answer.blob(), `${path.split("/").pop()}.otterkeeper`);
+    return {};
+  };
+  exchange().then(done, () => done());
+}
+
+/** Has the browser save a file. */
+export function save(blob, name) {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(blob);
+  link.download = name;
+  link.click();
+  // The browser has read the file by then.
+  setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
 }
 
 /**
- * Connects to the server as a client. `heard` gets the bytes of each message, and nothing at the end. The result sends
- * bytes, as soon as the connection is open, and without any it closes the connection.
+ * Connects to the server as a client. `heard` gets the bytes of each message, before them the text of a refusal's
+ * cause, and nothing at the end. The result sends bytes, as soon as the connection is open, and without any it closes it.
  */
 export function connect(heard) {
-  const socket = new WebSocket(new URL("ws", location.href).href.replace(/^http/, "ws"));
+  const socket = new WebSocket(new URL("ws?causes", location.href).href.replace(/^http/, "ws"));
   const early = [];
   socket.binaryType = "arraybuffer";
   socket.onopen = () => early.forEach((bytes) => socket.send(bytes));
-  socket.onmessage = ({ data }) => heard(new Uint8Array(data));
+  socket.onmessage = ({ data }) => heard(data);
   socket.onclose = () => heard();
   return (bytes) => {
     if (!bytes) socket.close();

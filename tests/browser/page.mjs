@@ -27,6 +27,7 @@ import { live } from "./stories/live.mjs";
 import { sharing } from "./stories/lessons/sharing.mjs";
 import { time } from "./stories/time.mjs";
 import { tree } from "./stories/tree.mjs";
+import { trouble } from "./stories/trouble.mjs";
 import { znodes } from "./stories/znodes.mjs";
 import { readLog, readTimeline, saved } from "./support/exports.mjs";
 import { mainTest, test } from "./support/suite.mjs";
@@ -703,7 +704,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   });
 
   const stage = { open, settled, home: () => home, browser: () => browser };
-  for (const stories of [front, dev, first, lessons, games, sharing, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
+  for (const stories of [front, dev, first, lessons, games, sharing, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes, trouble]) stories(stage);
 
   // It covers the stories before it, so it runs in every suite.
   it("the console has nothing to complain of", () => {

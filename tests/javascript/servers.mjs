@@ -49,7 +49,7 @@ export async function cluster(settings = []) {
   const start = async (id) => {
     // Not the usual time, so that a rehearsal shows that it takes this one over.
     const own = ["--heartbeat-ms", String(HEARTBEAT_MS), "--id", String(id), "--data", join(folder, String(id)), "--listen", address(id)];
-    const others = ids.includes(id) ? peers : ["--join"];
+    const others = ids.includes(id) ? peers : [...peers, "--join"];
     const child = launch(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others, ...settings], { stderr: "ignore", env: CALM_TIMERS });
     running.set(id, child);
     const status = () => fetch(`http://${address(id)}/readyz`).then((answer) => answer.status, String);
@@ -61,6 +61,9 @@ export async function cluster(settings = []) {
     running.delete(id);
     return child.stop("SIGKILL");
   };
+  /** Sends a server a signal, such as SIGSTOP. */
+  const signal = (id, name) => process.kill(running.get(id).child.pid, name);
+  const zk = (id) => `127.0.0.1:${free[id + 3]}`;
   const ask = (id, path, options) => fetch(`http://${address(id)}/api/v1/${path}`, options);
   const leads = async (among = ids) => {
     const leader = (id) => ask(id, "leader").then((answer) => answer.json()).catch(String);
@@ -78,5 +81,5 @@ export async function cluster(settings = []) {
     await end();
     throw error;
   });
-  return { address, home: (id) => `http://${address(id)}/`, start, kill, ask, run, leads, end };
+  return { address, zk, home: (id) => `http://${address(id)}/`, start, kill, signal, ask, run, leads, end };
 }

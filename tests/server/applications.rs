@@ -187,10 +187,11 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
     holder.ask(json!({"op": "create", "path": "/lock", "mode": "ephemeral"}));
     let mut observer = Client::connect(other);
     let (_, listing, _) = feed(other, &["cluster", "sessions"], b"");
+    let hex = format!("{:#x}", session.parse::<u64>().unwrap());
     assert!(
         listing
             .lines()
-            .any(|it| it.trim().starts_with(session) && it.contains("6000 ms")),
+            .any(|line| line.trim().starts_with(&hex) && line.contains("6000 ms")),
         "{listing}"
     );
     let delete = |query| {
@@ -201,7 +202,7 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
     };
     assert_eq!(delete("?now"), 400);
     assert_eq!(
-        feed(other, &["cluster", "end-session", session], b"").0,
+        feed(other, &["cluster", "end-session", &hex], b"").0,
         Some(0)
     );
     assert_eq!(holder.read()["bye"], "expired");

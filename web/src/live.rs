@@ -3,23 +3,39 @@
 
 mod clients;
 pub(crate) mod dev;
+mod login;
+mod operations;
 mod reply;
 mod session;
 
+use core::cell::OnceCell;
+
+use js_sys::Function;
 use otterkeeper_api::clients::{Sessions, Watches};
+use otterkeeper_api::doctor::Diagnosis;
 use otterkeeper_api::top::{LONGEST_TOP, Order, Top};
-use otterkeeper_sim::request::Request;
-use otterkeeper_web_model::live::{Ask, Listing, Live, Purpose, Reported, Side, Znodes};
+use otterkeeper_web_model::live::{
+    ApiError, Ask, Listing, Live, Reported, Side, Znodes, filter_parameter,
+};
 use otterkeeper_web_model::state::Ui;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
+pub(crate) use self::login::{open_form, sign_in, sign_out};
+pub(crate) use self::operations::{carry_out, confirm};
 use self::session::ask;
 use crate::browser::{dom, js};
 use crate::model_handle::ModelHandle;
 
 /// How often the members add a value to their figures, in ms.
 const SAMPLE_MS: u64 = 10_000;
+/// Reports between two requests for the findings.
+const FINDINGS_PAUSE: u32 = 5;
+
+thread_local! {
+    /// Asks for the stream of reports again.
+    static FOLLOW_AGAIN: OnceCell<Function> = const { OnceCell::new() };
+}
 
 /// The kind of server that gives this page, if one does. `www/start.js` has found out.
 pub(crate) fn server() -> Option<String> {
@@ -39,12 +55,21 @@ pub(crate) fn start(handle: &ModelHandle) {
     let (handle, held) = (handle.clone(), handle.clone());
     let token = Closure::<dyn Fn() -> String>::new(move || token(&held)).into_js_value();
     let heard = Closure::<dyn Fn(JsValue)>::new(move |state: JsValue| hear(&handle, state));
-    js::follow("api/v1/cluster", &token, &heard.into_js_value());
+    let again = js::follow("api/v1/cluster", &token, &heard.into_js_value());
+    FOLLOW_AGAIN.with(|cell| drop(cell.set(again)));
+}
+
+/// The visitor's clock, in ms.
+fn now_ms() -> u64 {
+    js_sys::Date::now() as u64
 }
 
 fn token(handle: &ModelHandle) -> String {
     let model = handle.read();
-    let token = model.live.as_ref().map(|live| live.token.clone());
+    let token = model
+        .live
+        .as_ref()
+        .map(|live| live.login.credentials.token.clone());
     token.unwrap_or_default()
 }
 
@@ -61,17 +86,23 @@ fn fetch(
 
 fn hear(handle: &ModelHandle, state: JsValue) {
     let (mut asks, mut clients, mut has_sample) = (Vec::new(), None, false);
+    let mut wants_findings = false;
     if let Some(live) = &mut handle.write().live {
         let cluster = reply::read(state);
-        live.is_lost = cluster.is_err();
+        live.silence = cluster.as_ref().err().cloned();
         if let Ok(cluster) = cluster {
+            live.heard_ms = Some(now_ms());
+            wants_findings = live.shown && live.wants_findings();
             let mut cluster = Reported::new(cluster);
             cluster.follow(&live.cluster);
             has_sample = cluster.at_ms / SAMPLE_MS != live.cluster.at_ms / SAMPLE_MS;
             live.cluster = cluster;
+        } else {
+            // They would look current when the reports return.
+            live.findings = None;
         }
         let znodes = &mut live.znodes;
-        if live.shown && znodes.address.is_some() {
+        if live.shown && znodes.address.is_some() && live.silence != Some(ApiError::NoReply) {
             asks = znodes.refresh();
             let owner = znodes.chosen.stat().unwrap_or_default().ephemeral_owner;
             clients = znodes
@@ -80,6 +111,9 @@ fn hear(handle: &ModelHandle, state: JsValue) {
         }
     }
     ask(handle, asks);
+    if wants_findings {
+        diagnose(handle);
+    }
     if has_sample {
         metrics(handle);
     }
@@ -89,6 +123,16 @@ fn hear(handle: &ModelHandle, state: JsValue) {
     if handle.read().shows_live() {
         handle.act(Ui::Refresh);
     }
+}
+
+fn diagnose(handle: &ModelHandle) {
+    fetch(handle, ("GET", "api/v1/doctor", ""), |handle, answer| {
+        change(handle, |live| {
+            let findings = reply::read(answer).map(|found: Diagnosis| found.findings);
+            live.findings = Some(findings).filter(|_| live.silence.is_none());
+            live.findings_due = Some(FINDINGS_PAUSE);
+        });
+    });
 }
 
 /// Changes what is shown of the real cluster.
@@ -116,12 +160,12 @@ pub(crate) fn visit(handle: &ModelHandle, address: &str) {
     ask(handle, asks.unwrap_or_default());
 }
 
-/// Shows another side.
-pub(crate) fn show(handle: &ModelHandle, side: Side) {
+/// Shows another side, with this filter for its list.
+pub(crate) fn show(handle: &ModelHandle, side: Side, filter: &str) {
     change(handle, |live| {
-        (live.side, live.planned, live.outcome) = (side, None, None);
+        (live.side, live.planned, live.filter) = (side, None, filter.to_owned());
+        live.forget_results();
         live.pages.clear();
-        live.filter.clear();
         live.order = None;
     });
     look(handle);
@@ -173,7 +217,12 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
     let Some(route) = side.route() else { return };
     let path = match order {
         Some(order) => format!("api/v1/top?limit={LONGEST_TOP}&by={}", order.as_str()),
-        None => format!("api/v1/{route}{}", query(side, &filter, end)),
+        None => {
+            let Some(parameter) = filter_parameter(&filter, side == Side::Watches) else {
+                return;
+            };
+            format!("api/v1/{route}?{}", query([parameter, ("after", end)]))
+        }
     };
     let end = end.to_owned();
     fetch(handle, ("GET", &path, ""), move |handle, answer| {
@@ -184,6 +233,7 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
             }
             if end.is_empty() {
                 live.pages.clear();
+                live.listed_ms = now_ms();
             }
             // A second click on the same page brings nothing new.
             let last = live
@@ -202,65 +252,12 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
     });
 }
 
-/// The parameters for what a visitor has typed, and for the end of the page before: a path begins with a slash, an address
-/// has a dot or a colon.
-fn query(side: Side, filter: &str, end: &str) -> String {
-    let name = match filter {
-        _ if filter.starts_with('/') => "path",
-        _ if filter.contains(['.', ':']) => "address",
-        _ if side == Side::Sessions => "member",
-        _ => "session",
-    };
-    let given = [(name, filter), ("after", end)].into_iter();
-    let given = given.filter(|(_, value)| !value.is_empty());
+/// A query with those of the parameters that have a value.
+fn query(parameters: [(&str, &str); 2]) -> String {
+    let given = parameters
+        .into_iter()
+        .filter(|(_, value)| !value.is_empty());
     let given =
         given.map(|(name, value)| format!("{name}={}", js_sys::encode_uri_component(value)));
-    format!("?{}", given.collect::<Vec<_>>().join("&"))
-}
-
-/// Allows changes, as this user of the scheme `digest` and with this admin token. Both may be empty, and then earlier ones
-/// stay.
-pub(crate) fn unlock(handle: &ModelHandle, user: &str, password: &str, token: &str) {
-    change(handle, |live| {
-        live.is_unlocked = true;
-        if !token.is_empty() {
-            live.token = token.to_owned();
-        }
-        live.znodes.open(None);
-        live.znodes.renew_watchers();
-    });
-    if !user.is_empty() {
-        let request = Request::Auth {
-            scheme: "digest".to_owned(),
-            proof: format!("{user}:{password}").into(),
-        };
-        ask(handle, vec![(Purpose::Login, request)]);
-    }
-    look(handle);
-}
-
-/// Carries out what the visitor has confirmed.
-pub(crate) fn operate(handle: &ModelHandle) {
-    let planned = {
-        let mut model = handle.write();
-        let Some(live) = &mut model.live else { return };
-        live.planned.take()
-    };
-    let Some(planned) = planned else { return };
-    let (method, path, body) = planned.request();
-    carry_out(handle, (method, &path, &body));
-}
-
-/// Has the browser save what the members' flight recorders hold. That changes nothing, so it needs no confirmation.
-pub(crate) fn save_recording(handle: &ModelHandle) {
-    carry_out(handle, ("GET", "api/v1/flight", ""));
-}
-
-fn carry_out(handle: &ModelHandle, request: (&str, &str, &str)) {
-    change(handle, |live| live.outcome = None);
-    fetch(handle, request, |handle, answer| {
-        let outcome = reply::refusal(&answer).map_or(Ok(()), Err);
-        change(handle, |live| live.outcome = Some(outcome));
-        look(handle);
-    });
+    given.collect::<Vec<_>>().join("&")
 }

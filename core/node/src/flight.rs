@@ -3,6 +3,8 @@
 //!
 //! [`wire`] has the bytes of records and of the file that holds those of several members.
 
+#[doc(hidden)]
+pub mod collection;
 pub mod wire;
 
 use alloc::string::String;

@@ -217,6 +217,11 @@ pub trait ClusterView {
         self.now()
     }
 
+    /// Whether the source cannot tell if a member runs. Any other member without a view is down.
+    fn is_unknown(&self, _id: NodeId) -> bool {
+        false
+    }
+
     /// Whether the process of a member stands still.
     fn is_paused(&self, _id: NodeId) -> bool {
         false

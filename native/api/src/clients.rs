@@ -24,6 +24,8 @@ pub struct SessionsQuery {
     pub after: Option<String>,
     /// Only clients at this IP address or IP:PORT.
     pub address: Option<String>,
+    /// Only this session.
+    pub session: Option<String>,
     /// Only sessions that this member serves.
     pub member: Option<u64>,
     /// Only clients that are connected without TLS.

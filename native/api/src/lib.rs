@@ -14,8 +14,10 @@ pub mod clients;
 pub mod cluster;
 mod decimal;
 pub mod dev;
+pub mod doctor;
 mod error;
 pub mod figures;
+pub mod login;
 pub mod members;
 pub mod names;
 #[cfg(feature = "openapi")]

@@ -62,6 +62,15 @@ macro_rules! names {
 }
 
 names! {
+    /// How much a finding matters. A problem affects clients.
+    Level {
+        Good = "ok",
+        Warning = "warning",
+        Problem = "problem",
+    }
+}
+
+names! {
     /// Whether a server is part of a cluster. Only other members are ever `unreachable`.
     State {
         Forming = "forming",

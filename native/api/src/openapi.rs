@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use self::builder::{Document, Operation, Outcome};
 use crate::clients::{Sessions, SessionsQuery, Watches, WatchesQuery};
 use crate::cluster::Cluster;
+use crate::doctor::Diagnosis;
 use crate::figures::{Figures, FiguresQuery};
+use crate::login::Login;
 use crate::members::{
     DisconnectQuery, Disconnected, ForceQuery, Member, Members, NewMember, NextLeader,
 };
@@ -90,6 +92,18 @@ fn monitoring(api: &mut Document) {
         .json::<Cluster>(cluster)
         .raw(cluster, "text/event-stream")
         .errors(&[(503, "The server is stopping, or has reached its limit of viewers.")]);
+    api.add(
+        "get /doctor",
+        "What is wrong with the cluster, and what to do",
+    )
+    .details("The findings of `otterkeeper doctor`, as this server sees the members.")
+    .json::<Diagnosis>((200, "The findings."))
+    .errors(&[UNAVAILABLE]);
+    api.add(
+        "get /whoami",
+        "What the credentials of this request are good for",
+    )
+    .json::<Login>((200, "The sender's rights."));
     api.add("get /figures", "A member's metrics for the last hour")
         .query::<FiguresQuery>()
         .json::<Figures>((
@@ -332,13 +346,15 @@ fn files(api: &mut Document) {
     .errors(ADMINISTRATION)
     .errors(&[INVALID]);
     let data = "Include the snapshot and the committed entries after it. These contain the same data as a backup.";
+    let member = "Fetch the recording from this member instead. It cannot include data.";
     api.add("get /flight", "This server's flight recording of the last few minutes")
         .details(
             "A file to open in the web page: message headers, roles, terms, indexes and notes, without client data. \
              `otterkeeper flight save` gathers the recordings of all members.",
         )
         .parameter("query", "data", boolean, data)
+        .parameter("query", "member", &json!({ "type": "integer", "minimum": 0 }), member)
         .raw((200, "The recording."), BYTES)
         .errors(ADMINISTRATION)
-        .errors(&[INVALID, (404, "This server's flight recorder is disabled.")]);
+        .errors(&[INVALID, (404, "The flight recorder is disabled, or there is no such member.")]);
 }

@@ -9,7 +9,7 @@ use otterkeeper_client::{Client, ClientError, ConnectOptions};
 async fn main() -> Result<(), ClientError> {
     let server = std::env::args().nth(1).unwrap_or("127.0.0.1:8080".into());
     let client = Client::connect(ConnectOptions::new([server])).await?;
-    println!("session {} at {}", client.session(), client.server());
+    println!("session {:#x} at {}", client.session(), client.server());
 
     let mut lock = client.lock("/locks/example", "the example").await?;
     println!("acquired with fencing token {}", lock.token());

@@ -11,14 +11,22 @@ pub(crate) fn record(event: &Event, server: &str, cause: Option<&str>) {
     match event {
         Event::Connected {
             session, resumed, ..
-        } => info!(server, %session, resumed, "connected"),
+        } => info!(server, session = %format_args!("{session:#x}"), resumed, "connected"),
         Event::Disconnected { reason } => {
             info!(reason = cause.unwrap_or(why(*reason)), "disconnected")
         }
-        Event::Suspended { session } => warn!(%session, "the session may have expired"),
-        Event::Resumed { session } => info!(%session, "the session is still alive"),
-        Event::Expired { session } => warn!(%session, "the session has expired"),
-        Event::Closed { session } => debug!(%session, "the session was closed"),
+        Event::Suspended { session } => {
+            warn!(session = %format_args!("{session:#x}"), "the session may have expired")
+        }
+        Event::Resumed { session } => {
+            info!(session = %format_args!("{session:#x}"), "the session is still alive")
+        }
+        Event::Expired { session } => {
+            warn!(session = %format_args!("{session:#x}"), "the session has expired")
+        }
+        Event::Closed { session } => {
+            debug!(session = %format_args!("{session:#x}"), "the session was closed")
+        }
         Event::Missed { path } => warn!(path, "a watch may have missed changes"),
         Event::Connecting { .. } | Event::Done { .. } | Event::Watch(_) => {}
     }

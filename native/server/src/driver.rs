@@ -342,7 +342,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                     expired: true,
                 }) => note(Incident::SessionExpired, || {
                     format!(
-                        "session {session} has expired: its client was not heard from within the timeout"
+                        "session {session:#x} has expired: its client was not heard from within the timeout"
                     )
                 }),
                 NodeOutput::Note(Note::Snapshot { last, stage }) => log_transfer(last, stage),

@@ -8,6 +8,7 @@
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod api;
+pub mod diagnosis;
 pub mod driver;
 pub mod internal;
 mod lifecycle;

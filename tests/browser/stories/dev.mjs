@@ -1,11 +1,12 @@
 // The four actions on real processes, under `otterkeeper dev`.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 
 import { lease, startDev } from "../../javascript/servers.mjs";
 import { test } from "../support/suite.mjs";
-import { LIMIT, inSight, leader, says, serve, until } from "../support/tab.mjs";
+import { LIMIT, drop, inSight, leader, says, serve, until } from "../support/tab.mjs";
 
 const isAlive = (pid) => {
   try {
@@ -66,6 +67,9 @@ export function dev({ browser }) {
     await page.getByTestId("live-cluster").click();
     await says(page, "3 real processes");
     assert.equal((await status()).demo, null, "nothing is written unasked");
+    await drop(page, readFileSync(new URL("../incident.flight", import.meta.url)));
+    await page.getByTestId("recorded").waitFor();
+    await page.getByTestId("live-cluster").click();
     await page.getByTestId("demo").click();
     await page.getByTestId("demo-count").getByText(/[1-9]\d* confirmed/).waitFor();
 

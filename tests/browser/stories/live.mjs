@@ -51,7 +51,11 @@ export function live({ browser }) {
     /** The next leader after one that was killed. The others take the old one for their leader for a while. */
     const successor = (old) => until(() => servers.leads([1, 2, 3].filter((id) => id !== old)), (lead) => lead !== old);
     const put = async (path, data) => assert.ok((await servers.ask(1, `znodes${path}?parents`, { method: "PUT", body: data })).ok);
-    const unlock = (page) => page.getByTestId("live-unlock").click();
+    const unlock = async (page) => {
+      await page.getByTestId("live-sign-in").click();
+      await page.getByTestId("live-unlock").click();
+      await page.getByTestId("live-sign-out").waitFor();
+    };
 
     mainTest("a server's page begins with its cluster, and the playground says that it simulates", async () => {
       const page = await visit(1);
@@ -148,10 +152,12 @@ export function live({ browser }) {
       // A member counts as down when nothing was heard of it for a while.
       await new Promise((later) => setTimeout(later, SILENCE));
       const page = await visit(lead);
+      await page.getByTestId("live-story").getByText(`Node ${old} leads term`).first().waitFor();
       const saved = page.waitForEvent("download");
       await page.getByTestId("live-flight-save").click();
       assert.equal((await saved).suggestedFilename(), "otterkeeper.flight");
       const file = await (await saved).path();
+      await page.getByTestId("live-outcome").getByText(`Node ${old} is missing`).waitFor();
       await servers.start(old);
       await page.getByTestId("live-playground").click();
       await openExport(page);
@@ -182,7 +188,7 @@ export function live({ browser }) {
       await page.getByTestId("live-sessions").click();
       await put("/large", "x".repeat(500_000));
       const first = page.getByTestId("live-rows").locator("tbody tr").first().locator("td");
-      // The page does not refresh the list, and only the last seconds count.
+      // The list is read only on request, and only the last seconds count.
       const busiest = async (order) => {
         await Promise.all([1, 2, 3, 4].map(async () => (await servers.ask(2, "znodes/large")).text()));
         await page.getByTestId(order).click();
@@ -244,8 +250,17 @@ export function live({ browser }) {
       };
       const row = page.getByTestId("live-member-4");
       await page.getByText("Add a node").click();
+      await page.getByTestId("live-findings").getByText(servers.address(4)).first().waitFor();
+      await page.getByTestId("live-new-id").fill("four");
+      await page.getByTestId("live-new-address").fill("nowhere");
+      await page.getByTestId("live-new").click();
+      await page.getByText("a whole number").waitFor();
       await page.getByTestId("live-new-id").fill("4");
-      await page.getByTestId("live-new-address").fill(servers.address(4));
+      await page.getByTestId("live-new").click();
+      await page.getByTestId("live-yes").click();
+      await page.locator('[data-testid="live-outcome"].bad').getByText("Add a node (4)").waitFor();
+      assert.equal(await page.getByTestId("live-new-id").inputValue(), "4", "a refusal keeps the form");
+      await page.getByTestId("live-new-address").fill(`${servers.address(4)} `);
       const votes = page.getByTestId("live-new-voter");
       await votes.check();
       // The members report meanwhile.
@@ -255,6 +270,7 @@ export function live({ browser }) {
       await page.getByTestId("live-new").click();
       await agree("Node 4 will receive the log");
       await row.getByText("learner").waitFor();
+      assert.match(await page.locator("#node-4").getAttribute("aria-label"), /learner/);
       const other = await visit(2);
       await other.getByTestId("live-member-4").getByText("learner").waitFor();
       await other.getByTestId("live-rehearse-go").click();

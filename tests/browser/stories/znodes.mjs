@@ -54,6 +54,7 @@ export function znodes({ browser }) {
       await page.getByTestId("live-password").fill(password);
       await page.getByTestId("live-token").fill(TOKEN);
       await page.getByTestId("live-unlock").click();
+      await page.getByRole("dialog").waitFor({ state: "detached" });
     }
 
     /** Opens a znode, with changes allowed. */
@@ -119,7 +120,8 @@ export function znodes({ browser }) {
       await says(await visit("#/znodes"), "browser-watchers", "for administrators only");
       const page = await visit("");
       await page.getByTestId("live-sessions").click();
-      await page.getByText("for administrators only").waitFor();
+      await says(page, "live-state", "for administrators only");
+      await page.getByTestId("live-age").getByTestId("live-enter-token").click();
       await signIn(page);
       const client = page.getByTestId("live-rows").getByText(/127\.0\.0\.1:/).first();
       await client.waitFor();
@@ -135,11 +137,13 @@ export function znodes({ browser }) {
       const sessions = async () => (await (await servers.ask(1, "sessions?limit=1000", { headers })).json()).sessions;
       await (await visit("#/znodes")).getByTestId("znode:/zookeeper").waitFor();
       const { id } = (await sessions()).findLast((it) => it.address);
+      const hex = `0x${BigInt(id).toString(16)}`;
       const page = await visit("");
       await page.getByTestId("live-sessions").click();
+      await page.getByTestId("live-sign-in").click();
       await signIn(page);
-      await page.getByTestId(`live-end-${id}`).press("Enter");
-      await says(page, "live-will", `Session ${id} will be disconnected`);
+      await page.getByTestId(`live-end-${hex}`).press("Enter");
+      await says(page, "live-will", `Session ${hex} will be disconnected`);
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");
       await says(page, "live-outcome", "disconnected");
@@ -216,6 +220,8 @@ export function znodes({ browser }) {
       await put("/edit/a/b", "deep");
       const page = await edit("/edit");
       await page.getByTestId("browser-new").click();
+      await page.getByTestId("live-yes").click();
+      await says(page, "live-outcome", "name after the last /");
       await page.getByTestId("browser-path").fill("/edit/a");
       await page.getByTestId("live-yes").click();
       await says(page, "live-outcome", "already exists");
@@ -228,11 +234,87 @@ export function znodes({ browser }) {
       await confirm(page);
       await says(page, "live-quota", "4 / 4");
       assert.notEqual((await servers.ask(1, "znodes/edit/d", { method: "PUT", body: "" })).status, 200);
+      await page.getByTestId("browser-new").click();
+      await page.getByTestId("browser-path").fill("/edit/d");
+      await page.getByTestId("live-yes").click();
+      await says(page, "live-outcome", "the quota of /edit: 4 of 4 znodes");
+      await page.keyboard.press("Escape");
       await page.getByTestId("live-delete").click();
       await says(page, "live-doomed", "4 znodes in all");
+      servers.run("delete", "/edit/c");
+      await page.getByTestId("live-yes").click();
+      await says(page, "live-outcome", "counted again");
+      await says(page, "live-doomed", "3 znodes in all");
       await confirm(page);
       await page.getByTestId("znode:/edit").waitFor({ state: "detached" });
       assert.equal((await servers.ask(1, "znodes/edit?latest")).status, 404);
+    });
+
+    test("quotas and ACLs follow what the command line does", async () => {
+      await put("/team/q", "one");
+      servers.run("setquota", "-N", "20", "/team/q");
+      const page = await edit("/team");
+      await page.getByTestId("live-quota").getByRole("link", { name: "/team/q" }).click();
+      await says(page, "live-quota", "1 / 20");
+      await put("/team/q/a", "");
+      await says(page, "live-quota", "2 / 20");
+      servers.run("delquota", "/team/q");
+      await says(page, "live-quota", "No hard limit");
+      await page.goBack();
+      for (const [limit, shown] of [["9", "3 / 9"], ["", "No hard limit"]]) {
+        await page.getByTestId("browser-edit-quota").click();
+        await page.getByRole("dialog").getByLabel("Znodes").fill(limit);
+        await confirm(page);
+        await says(page, "live-quota", shown);
+      }
+      assert.match(String(servers.run("listquota", "/team")), /does not exist/);
+      servers.run("acl", "set", "/team", `digest:${ANN}:cdrwa`);
+      await says(page, "live-unread", "Access denied");
+    });
+
+    mainTest("signing in again replaces the user, and signing out hides what it could read", async () => {
+      await put("/mine", "private");
+      const page = await visit("#/znodes/mine");
+      await page.getByTestId("live-sign-in").click();
+      await signIn(page, "ann", "wrong");
+      await page.getByTestId("live-change-user").click();
+      await signIn(page, "ann", "secret");
+      await says(page, "live-who", "Signed in as ann · administrator");
+      await page.getByTestId("browser-edit-acl").click();
+      await page.getByTestId("browser-acl-entry").getByRole("textbox").fill("auth:");
+      await confirm(page);
+      const acl = String(servers.run("acl", "get", "/mine", "--auth", "digest:ann:secret"));
+      assert.ok(acl.includes(ANN) && acl.match(/ann:/g).length === 1, acl);
+      await page.getByTestId("live-sign-out").click();
+      await says(page, "live-unread", "Access denied");
+      await says(page, "live-state", "for administrators only");
+    });
+
+    test("two clicks lead from a lock to the session of its holder", async () => {
+      await put("/lock", "");
+      const page = await edit("/");
+      const contend = (name) => page.evaluate((path) => new Promise((done) => {
+        const socket = new WebSocket(`ws://${location.host}/ws`);
+        const requests = [{ op: "connect" }, { op: "create", path, mode: "ephemeral_sequential" }];
+        const replies = [];
+        socket.onopen = () => requests.forEach((request, id) => socket.send(JSON.stringify({ id, ...request })));
+        socket.onmessage = ({ data }) => replies.push(JSON.parse(data)) === requests.length && done(Number(replies[0].ok.session));
+        window[path] = socket;
+      }), `/lock/${name.repeat(32)}__lock__`);
+      const [holder, waiter] = [await contend("f"), await contend("0")];
+      const hex = (id) => `0x${id.toString(16)}`;
+      await page.getByTestId("znode:/lock").click();
+      const rows = page.getByTestId("browser-contender");
+      await rows.nth(1).waitFor();
+      assert.deepEqual(await rows.allTextContents(), [`0000000000holds the lock${hex(holder)}`, `0000000001waiting${hex(waiter)}`]);
+      await rows.first().getByRole("link", { name: hex(holder) }).click();
+      await page.getByTestId(`live-end-${hex(holder)}`).waitFor();
+      await says(page, "live-rows", "127.0.0.1:");
+      await page.getByTestId("live-filter").fill(String(waiter));
+      await page.getByTestId("live-filter").press("Enter");
+      await page.getByTestId(`live-end-${hex(waiter)}`).waitFor();
+      assert.equal(await page.getByTestId("live-rows").locator("tbody tr").count(), 1);
+      await says(page, "live-age", "As of");
     });
 
     test("an ACL is edited, and a refused save says so", async () => {
@@ -296,6 +378,8 @@ export function znodes({ browser }) {
       await page.keyboard.press("Enter");
       await until(focused, (now) => now === "live-user");
       await page.keyboard.press("Enter");
+      await page.getByTestId("live-sign-out").waitFor();
+      await shows(page, "one");
       await tabTo("live-value");
       for (const key of ["End", "!", "Control+s"]) await page.keyboard.press(key);
       await says(page, "live-outcome", "Saved");

@@ -217,3 +217,10 @@ export function serve(request, response) {
   });
   response.end(readFileSync(file));
 }
+
+/** Drops a file with these bytes on the page. */
+export const drop = (page, bytes) => page.evaluate((base64) => {
+  const dataTransfer = new DataTransfer();
+  dataTransfer.items.add(new File([Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0))], "dropped"));
+  dispatchEvent(new DragEvent("drop", { dataTransfer }));
+}, bytes.toString("base64"));

@@ -46,6 +46,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("trace::wire", "base config request members raft::message node wire trace"),
     ("flight", "base node members raft::message raft::note wire::message"),
     ("flight::wire", "base flight wire"),
+    ("flight::collection", "base flight wire"),
     // Whole clusters in virtual time. They see a node through step, read and view, and what goes over the wire.
     ("sim", "base config request members raft::halt raft::message raft::note raft::view service::command wire flow node store client recipe trace internal"),
     ("sim::swarm::lifecycle", "base config request members service wire flow node lifecycle internal sim"),

@@ -3,6 +3,7 @@
 
 pub(crate) mod json;
 mod listing;
+mod login;
 mod metrics;
 mod operation;
 mod report;
@@ -10,20 +11,24 @@ mod znodes;
 
 use core::cell::Cell;
 
+use otterkeeper_api::doctor::Finding;
 use otterkeeper_api::top::Order;
 
 pub use self::json::{ApiError, Reply};
-pub use self::listing::{Listing, UNKNOWN};
+pub use self::listing::{Listing, UNKNOWN, filter_parameter};
+pub use self::login::{Credentials, Login, SignIn};
 pub use self::metrics::{Chart, Metric, Metrics};
-pub use self::operation::Operation;
+pub use self::operation::{Operation, Task};
 pub use self::report::{Change, Member, Report, Reported, Settings, Waits};
 pub use self::znodes::Znodes;
 pub use self::znodes::ask::{Ask, Purpose, lineage};
+pub use self::znodes::chosen::Contender;
 pub use self::znodes::deletion::Deletion;
 pub use self::znodes::dialog::Dialog;
 pub use self::znodes::editor::{Editor, View};
 pub use self::znodes::highlight::{changed_lines, tokens};
 pub use self::znodes::link::{BROWSER, address};
+pub use self::znodes::refusal::Refusal;
 pub use self::znodes::tree::{Node, Row, Tree};
 pub use self::znodes::value::{HEX_LINE, Notation};
 pub use self::znodes::watchers::Watchers;
@@ -90,24 +95,32 @@ pub struct Live {
     /// Whether the real cluster is shown, and not the playground.
     pub shown: bool,
     pub cluster: Reported,
-    /// Whether the server has stopped to report.
-    pub is_lost: bool,
+    /// Why the server's reports have stopped.
+    pub silence: Option<ApiError>,
+    /// When the last report came, by the visitor's clock.
+    pub heard_ms: Option<u64>,
+    /// What `doctor` finds.
+    pub findings: Option<Reply<Vec<Finding>>>,
+    /// Reports until the findings are requested; `None` while they are on their way.
+    pub findings_due: Option<u32>,
     pub side: Side,
     /// The server's replies for this side, page by page.
     pub pages: Vec<Reply<Listing>>,
+    /// When the first of them came, by the visitor's clock.
+    pub listed_ms: u64,
     pub metrics: Metrics,
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub filter: String,
     /// The rate by which sessions are sorted; `None` sorts them by ID.
     pub order: Option<Order>,
     pub znodes: Znodes,
-    pub is_unlocked: bool,
-    /// The token of the servers' administrators, if they have one.
-    pub token: String,
+    pub login: Login,
     /// What the visitor is about to do, and has not confirmed yet.
     pub planned: Option<Operation>,
-    /// How the last change went.
-    pub outcome: Option<Reply<()>>,
+    /// The key of what is wrong with the form that adds a member.
+    pub form_error: Option<&'static str>,
+    /// The operations that are running, and those that have ended since the last one was planned.
+    pub tasks: Vec<Task>,
     /// The address of what was drawn last.
     place: Cell<String>,
 }
@@ -117,23 +130,63 @@ impl Default for Live {
         Self {
             shown: true,
             cluster: Reported::default(),
-            is_lost: false,
+            silence: None,
+            heard_ms: None,
+            findings: None,
+            findings_due: Some(0),
+            listed_ms: 0,
             side: Side::Members,
             pages: Vec::new(),
             metrics: Metrics::default(),
             filter: String::new(),
             order: None,
             znodes: Znodes::default(),
-            is_unlocked: false,
-            token: String::new(),
+            login: Login::default(),
             planned: None,
-            outcome: None,
+            form_error: None,
+            tasks: Vec::new(),
             place: Cell::default(),
         }
     }
 }
 
 impl Live {
+    /// Asks the visitor to confirm an operation.
+    pub fn plan(&mut self, operation: Operation) {
+        self.forget_results();
+        self.planned = Some(operation);
+    }
+
+    pub fn forget_results(&mut self) {
+        self.form_error = None;
+        self.tasks.retain(|task| task.result.is_none());
+    }
+
+    /// Notes that an operation has started. False if the same one is still running.
+    pub fn start(&mut self, operation: &Operation) -> bool {
+        self.forget_results();
+        let is_new = self.tasks.iter().all(|task| task.operation != *operation);
+        if is_new {
+            let (operation, result) = (operation.clone(), None);
+            self.tasks.push(Task { operation, result });
+        }
+        is_new
+    }
+
+    pub fn finish(&mut self, operation: &Operation, result: Reply<String>) {
+        let mut tasks = self.tasks.iter_mut();
+        if let Some(task) = tasks.find(|task| task.operation == *operation) {
+            task.result = Some(result);
+        }
+    }
+
+    /// Whether to request the findings now. Called with each report of the cluster.
+    pub fn wants_findings(&mut self) -> bool {
+        let due = self.findings_due;
+        self.findings_due = due.and_then(|reports| reports.checked_sub(1));
+        due == Some(0)
+    }
+
     /// Whether the real cluster is drawn again at the same address. Its reports come at any moment, and must not write that
     /// address over one that the visitor has just gone to and whose `hashchange` is still to come.
     pub fn stays_at(&self, place: String) -> bool {

@@ -230,6 +230,11 @@ impl Model {
         self.shows_live() || self.shown_dev().is_some()
     }
 
+    fn leave_real_nodes(&mut self) {
+        self.live.iter_mut().for_each(|live| live.shown = false);
+        self.dev.iter_mut().for_each(|dev| dev.shown = false);
+    }
+
     /// Whether the page shows the simulator, and neither real nodes nor a recording of them.
     pub fn is_simulated(&self) -> bool {
         !self.is_real() && self.recorded.is_none()
@@ -394,8 +399,7 @@ impl Model {
             }
             Ui::Simulate { tree } => {
                 self.stage.is_tree = tree;
-                self.live.iter_mut().for_each(|live| live.shown = false);
-                self.dev.iter_mut().for_each(|dev| dev.shown = false);
+                self.leave_real_nodes();
             }
             Ui::Menu(node) => {
                 self.select(node.map(Selection::Node).or(self.focus.selection));

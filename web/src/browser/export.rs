@@ -8,9 +8,9 @@ use otterkeeper_sim::flight::wire::MAGIC;
 use otterkeeper_web_model::export_format::{Download, Format};
 use otterkeeper_web_model::shared_run::{OpenError, SharedRun};
 use otterkeeper_web_model::state::{Action, Recorded, Ui};
-use wasm_bindgen::{JsCast, JsValue};
+use wasm_bindgen::JsCast;
 use web_sys::{
-    Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlInputElement, Url, XmlSerializer,
+    Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlInputElement, XmlSerializer,
 };
 
 use crate::browser::{dom, js};
@@ -35,22 +35,9 @@ pub(crate) fn save_file(name: &str, mime: &str, bytes: &[u8]) {
     let parts = Array::of1(&Uint8Array::from(bytes));
     let bag = BlobPropertyBag::new();
     bag.set_type(mime);
-    let Ok(blob) = Blob::new_with_u8_array_sequence_and_options(&parts, &bag) else {
-        return;
-    };
-    let Ok(url) = Url::create_object_url_with_blob(&blob) else {
-        return;
-    };
-    if let Some(link) = dom::document().and_then(|it| it.create_element("a").ok()) {
-        let _ = link.set_attribute("href", &url);
-        let _ = link.set_attribute("download", name);
-        dom::call(&link, "click", &JsValue::UNDEFINED);
+    if let Ok(blob) = Blob::new_with_u8_array_sequence_and_options(&parts, &bag) {
+        js::save(&blob, name);
     }
-    // The browser has read the file by then.
-    gloo_timers::callback::Timeout::new(10_000, move || {
-        let _ = Url::revoke_object_url(&url);
-    })
-    .forget();
 }
 
 /// Opens files that are dropped on the page.

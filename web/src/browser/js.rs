@@ -9,7 +9,8 @@ extern "C" {
     pub(crate) fn inflate(bytes: &[u8], most: u32, done: &JsValue);
     pub(crate) fn seek(core: &str, done: &JsValue);
     pub(crate) fn hear(load: &JsValue);
-    pub(crate) fn follow(path: &str, token: &JsValue, heard: &JsValue);
+    pub(crate) fn follow(path: &str, token: &JsValue, heard: &JsValue) -> Function;
+    pub(crate) fn save(blob: &JsValue, name: &str);
     pub(crate) fn ask(method: &str, path: &str, token: &str, body: &str, done: &JsValue);
     pub(crate) fn connect(heard: &JsValue) -> Function;
     pub(crate) fn copy(text: &str, done: &JsValue);

@@ -131,6 +131,10 @@ fn open_place(model: &mut Model, place: &str) {
     if place == address::REAL && model.course.learning {
         model.update(Learn::Sandbox { tree: false });
     }
+    // A recording has no address, so every address leaves it.
+    if model.recorded.is_some() {
+        model.begin();
+    }
     if let Some(live) = &mut model.live {
         // A server's page begins with its cluster. All other addresses belong to the playground.
         live.shown = place == address::CLUSTER || matches!(place, "" | "#/") && model.dev.is_none();

@@ -3,18 +3,18 @@
 use otterkeeper_api::clients::{Sessions, Watches};
 use otterkeeper_web_model::live::{Watchers, lineage};
 
-use super::{change, fetch, reply};
+use super::{change, fetch, now_ms, reply};
 use crate::model_handle::ModelHandle;
 
 pub(super) fn look(handle: &ModelHandle, path: &str, owner: u64) {
     watches(handle, Watchers::of(path), 0);
-    let Some(before) = owner.checked_sub(1) else {
+    if owner == 0 {
         return;
-    };
-    let route = format!("api/v1/sessions?limit=1&after={before}");
+    }
+    let route = format!("api/v1/sessions?session={owner}");
     fetch(handle, ("GET", &route, ""), move |handle, answer| {
         let page: Sessions = reply::read(answer).unwrap_or_default();
-        let session = page.sessions.into_iter().find(|one| one.id.0 == owner);
+        let session = page.sessions.into_iter().next();
         let address = session.map(|one| one.address.unwrap_or_default());
         change(handle, |live| {
             live.znodes.chosen.owner_address = address.map(|address| (owner, address));
@@ -35,9 +35,12 @@ fn watches(handle: &ModelHandle, mut watchers: Watchers, depth: usize) {
         let page = page.unwrap_or_default();
         watchers.take(&level, page.watches, page.more, own.unwrap_or_default());
         watchers.is_partial |= !page.missing.is_empty();
-        match page.more && !is_last {
-            true => watches(handle, watchers, depth + 1),
-            false => change(handle, |live| live.znodes.take_watchers(watchers)),
+        if page.more && !is_last {
+            return watches(handle, watchers, depth + 1);
         }
+        change(handle, |live| {
+            live.znodes.watchers_ms = now_ms();
+            live.znodes.take_watchers(watchers);
+        });
     });
 }

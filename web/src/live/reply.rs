@@ -13,8 +13,11 @@ pub(super) fn read<T: DeserializeOwned>(reply: JsValue) -> Reply<T> {
     }
 }
 
-/// Why the server has refused a request, if it has.
+/// Why a request has failed, if it has.
 pub(super) fn refusal(reply: &JsValue) -> Option<ApiError> {
+    if reply.is_undefined() {
+        return Some(ApiError::NoReply);
+    }
     let reply: ErrorReply = from_value(reply.clone()).ok()?;
     Some(match reply.admins_only {
         true => ApiError::AdminsOnly,

@@ -1,9 +1,12 @@
 //! The page of the real cluster: its members on the stage, what has changed, a table of all members, and beside them what
 //! the visitor looks at. Every line comes from a member.
 
-mod credentials;
+mod bar;
+mod login;
 mod members;
 mod metrics;
+mod modal;
+mod operations;
 mod tables;
 mod znodes;
 
@@ -20,6 +23,7 @@ use crate::live;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::panels::verdicts::majority;
 use crate::view::stage::RaftStage;
+use crate::view::stage::notices::notice;
 use crate::view::widgets::tabs::{TabName, tabs};
 use crate::view::widgets::term::term_class;
 
@@ -32,76 +36,76 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
     let Some(live) = &model.live else {
         return html! {};
     };
-    let words = &model.words;
-    if live.znodes.address.is_some() {
-        return znodes::browser(props, words, live);
-    }
-    let side = match live.side {
-        Side::Members | Side::Story | Side::Table => members::side(props, &model, live),
-        Side::Sessions | Side::Watches => tables::side(props, &model, live),
-        Side::Metrics => metrics::side(&model, live),
+    let (handle, words) = (&props.handle, &model.words);
+    let main = if live.znodes.address.is_some() {
+        znodes::browser(props, words, live)
+    } else {
+        overview(props, &model, live)
     };
     html! {
         <>
-            <main class="work" data-tab={live.side.sheet()} data-mode="live" data-more="" data-all="">
-                <div class="left"><section class="panel story" data-testid="live-story"><h2>{ words.get("live-story") }</h2>{ story(&model, live) }</section></div>
-                <div class="centre">
-                    <div class="stage-frame" id="stage-frame"><div class="over">{ state(&model, live) }</div><RaftStage ..props.clone() /></div>
-                    <div class="tools">{ for (!live.is_lost && !live.cluster.members.is_empty()).then(|| majority(words, model.cluster(), &live.cluster.voters(), Some(live.cluster.failure_tolerance))) }</div>
-                </div>
-                <section class="logs" aria-label={words.get("live-table")}>{ members::table(props, &model, live) }</section>
-                { side_tabs(props, &model, live) }
-                <div class="slot"><section class="panel right" role="tabpanel" aria-label={words.get(live.side.key())}>{ side }</section></div>
-            </main>
-            <p class="sr" aria-live="polite">{ live.cluster.changes().first().map(|change| describe(&model, change)).unwrap_or_default() }</p>
+            { bar::bar(handle, words, live) }<>{ main }</>
+            <div class="notices" role="status">{ notice(handle, &model) }</div>
+            { login::dialog(handle, words, &live.login) }
         </>
     }
 }
 
-/// Where the lines on this page come from, and whether they are still true.
-fn state(model: &Model, live: &Live) -> Html {
-    let (words, cluster) = (&model.words, &live.cluster);
-    let by = ("node", cluster.by.into());
-    if let Some(waits) = cluster.waits.as_ref().filter(|_| !live.is_lost) {
-        return html! { <p class="hint waits" role="status" data-testid="live-state" data-lost="false">{ waiting(words, cluster.by, waits) }</p> };
+fn overview(props: &PanelProps, model: &Model, live: &Live) -> Html {
+    let words = &model.words;
+    let side = match live.side {
+        Side::Members | Side::Story | Side::Table => members::side(props, model, live),
+        Side::Sessions | Side::Watches => tables::side(props, model, live),
+        Side::Metrics => metrics::side(model, live),
+    };
+    html! {
+        <>
+            <main class="work" data-tab={live.side.sheet()} data-mode="live" data-more="" data-all="">
+                <div class="left"><section class="panel story" data-testid="live-story"><h2>{ words.get("live-story") }</h2>{ story(model, live) }</section></div>
+                <div class="centre">
+                    <div class="stage-frame" id="stage-frame"><div class="over"><p class="aside">{ words.get("stage-legend") }</p></div><RaftStage ..props.clone() /></div>
+                    <div class="tools">{ for (live.silence.is_none() && !live.cluster.members.is_empty()).then(|| majority(words, model.cluster(), &live.cluster.voters(), Some(live.cluster.failure_tolerance))) }</div>
+                </div>
+                <section class="logs" aria-label={words.get("live-table")}>{ members::table(props, model, live) }</section>
+                { side_tabs(props, model, live) }
+                <div class="slot"><section class="panel right" role="tabpanel" aria-label={words.get(live.side.key())}>{ side }</section></div>
+            </main>
+            <p class="sr" aria-live="polite">{ live.cluster.changes.first().map(|change| describe(model, change)).unwrap_or_default() }</p>
+        </>
     }
-    if !live.is_lost {
-        let key = if cluster.members.is_empty() {
-            "live-begins"
-        } else {
-            "live-from"
-        };
-        return html! { <p class="hint" data-testid="live-state" data-lost="false"><span>{ words.with(key, &[by]) }</span></p> };
-    }
-    let others = cluster.members.iter().filter(|one| one.id.0 != cluster.by);
-    let others = others.map(|one| {
-        let name = words.with("end-node", &args![node = one.id]);
-        html! { <>{ " " }<a key={one.id.0} href={format!("//{}/", one.address)}>{ name }</a></> }
-    });
-    html! { <p class="hint bad" role="status" data-testid="live-state" data-lost="true"><span>{ words.with("live-lost", &[by]) }{ for others }</span></p> }
 }
 
-/// A server's state, and its advice with the commands set as code.
+/// A server's state, and its advice.
 fn waiting(words: &Words, node: u64, waits: &Waits) -> Html {
     let state = words.with("live-waits", &args![node, state = waits.state.clone()]);
-    let advice = waits.advice.split('`').enumerate().map(|(at, part)| {
+    html! { <><b>{ state }</b>{ " " }{ with_commands(&waits.advice) }</> }
+}
+
+/// A server's English, with the commands set as code.
+fn with_commands(text: &str) -> Html {
+    let parts = text.split('`').enumerate().map(|(at, part)| {
         if at % 2 == 1 {
             html! { <code>{ part.to_owned() }</code> }
         } else {
             part.to_owned().into()
         }
     });
-    html! { <span><b>{ state }</b>{ " " }<span lang="en">{ for advice }</span></span> }
+    html! { <span lang="en">{ for parts }</span> }
+}
+
+/// Says when a list was read.
+fn as_of(words: &Words, ms: u64) -> String {
+    words.with("live-as-of", &args![time = clock(ms)])
 }
 
 /// The elections and changes of leader, with the reasons that the members give.
 fn story(model: &Model, live: &Live) -> Html {
-    let changes = live.cluster.changes().into_iter();
+    let changes = live.cluster.changes.iter();
     let noted = changes.filter(|change| change.note.is_some()).take(CHANGES);
     let lines = noted.map(|change| {
         let big = (change.role == Role::Leader).then_some("big");
         html! {
-            <li key={format!("{}-{}", change.member, change.at_ms)} class={classes!(term_class(change.term.0), big)}>
+            <li class={classes!(term_class(change.term.0), big)}>
                 <button><span class="who" aria-hidden="true">{ change.member.0 }</span><span class="said">{ describe(model, change) }<time>{ clock(change.at_ms) }</time></span></button>
             </li>
         }
@@ -148,7 +152,7 @@ fn side_tabs(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let place = Side::ALL.iter().position(|side| *side == chosen);
     let choose = props
         .handle
-        .listener(move |handle, place: usize| live::show(handle, Side::ALL[place]));
+        .listener(move |handle, place: usize| live::show(handle, Side::ALL[place], ""));
     tabs(names.collect(), place.unwrap_or(0), props.narrow, &choose)
 }
 

@@ -19,7 +19,7 @@ use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use self::otter::{Otter, OtterProps};
-pub(crate) use self::otter::{form, head};
+pub(crate) use self::otter::{form_of, head};
 use self::pointer::Grip;
 pub(crate) use self::tree::colour;
 use crate::browser::dom;

@@ -1,5 +1,8 @@
 //! Quotas as ZooKeeper stores them: the paths of their znodes, their texts, and whether a change fits.
 
+#[doc(hidden)]
+pub mod lookup;
+
 use alloc::format;
 use alloc::string::String;
 use core::fmt;

@@ -1,6 +1,8 @@
 //! Newtypes for IDs and counters, so that they cannot be mixed up.
 
 use core::fmt;
+use core::num::ParseIntError;
+use core::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
@@ -104,6 +106,24 @@ number! {
     /// ZooKeeper keeps its ID. 0 means "no session".
     SessionId
 }
+
+/// With `{:#x}`, writes the ID as logs, the command line and ZooKeeper do.
+impl fmt::LowerHex for SessionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Reads a decimal ID, or a hexadecimal one after `0x`.
+impl FromStr for SessionId {
+    type Err = ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, ParseIntError> {
+        let (digits, radix) = text.strip_prefix("0x").map_or((text, 10), |hex| (hex, 16));
+        u64::from_str_radix(digits, radix).map(Self)
+    }
+}
+
 number! {
     /// The ID of a client connection on one node. The driver assigns increasing IDs and never reuses one.
     ConnId

@@ -18,7 +18,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
-use core::mem;
+use core::{iter, mem};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -552,6 +552,33 @@ pub(super) fn first_contender(names: &[String]) -> Option<&String> {
     let numbered = names.iter().filter_map(|it| Some((number(it, marks)?, it)));
     let first = numbered.reduce(|a, b| if precedes(a.0, b.0) { a } else { b });
     first.map(|(_, name)| name)
+}
+
+/// The contenders among the children of a lock, in order of arrival.
+#[doc(hidden)]
+#[must_use]
+pub fn contenders(names: &[String]) -> Vec<&String> {
+    let marks = Kind::Exclusive.yields_to();
+    let first = first_contender(names).and_then(|name| number(name, marks));
+    let by_distance = names
+        .iter()
+        .filter_map(|name| Some(Reverse((number(name, marks)?.wrapping_sub(first?), name))));
+    let mut first_to_last = BinaryHeap::from_iter(by_distance);
+    iter::from_fn(|| Some(first_to_last.pop()?.0.1)).collect()
+}
+
+/// Whether the contender with this name holds a lock that has these children.
+#[doc(hidden)]
+#[must_use]
+pub fn holds(names: &[String], name: &str) -> bool {
+    let kind = if name.contains(Kind::Read.mark()) {
+        Kind::Read
+    } else {
+        Kind::Exclusive
+    };
+    let limit = limit_of(name).unwrap_or(1);
+    number(name, Kind::Exclusive.yields_to())
+        .is_some_and(|own| blockers(names, own, kind.yields_to(), limit).is_empty())
 }
 
 /// The sequence number of a contender whose name has one of these marks.

@@ -50,7 +50,7 @@ enum State {
 /// One operation on a subtree. It fails if the session ends, because it could otherwise outlive a
 /// lock that the caller relies on. It can safely be repeated.
 ///
-/// It has many requests in flight, so their IDs must rise, as a `Runner`'s do.
+/// It has many requests in flight, so their IDs must be consecutive, as a `Runner`'s do.
 #[derive(Debug)]
 pub struct Subtree {
     root: String,

@@ -51,6 +51,8 @@ struct Standpoint {
     passed: usize,
     now: Time,
     members: LiteMap<NodeId, State>,
+    /// The members that are known to be down.
+    down: Vec<NodeId>,
     under_way: LiteMap<FlightId, Packet>,
 }
 
@@ -232,12 +234,15 @@ impl Recording {
                     ..State::default()
                 };
                 self.at.members.insert(node, state);
+                self.at.down.retain(|id| *id != node);
                 return Some(EventDetail::Booted { node });
             }
             Happening::Died => {
                 self.at.members.remove(&node);
+                self.at.down.push(node);
                 return Some(EventDetail::Died { node, lost: 0 });
             }
+            Happening::Unheard => drop(self.at.members.remove(&node)),
             Happening::MemberStatus(status) => {
                 let state = self.at.members.entry(node).or_default();
                 state.speaks = true;
@@ -472,6 +477,10 @@ impl ClusterView for Recording {
             election_timer: (state.heard.unwrap_or(self.at.now), Time(0)),
             heard: state.heard,
         })
+    }
+
+    fn is_unknown(&self, id: NodeId) -> bool {
+        self.member(id).is_none() && !self.at.down.contains(&id)
     }
 
     fn entry(&self, id: NodeId, index: Index) -> Option<&Entry> {

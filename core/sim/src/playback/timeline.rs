@@ -50,6 +50,8 @@ pub(super) enum Happening {
     Sent(usize),
     Lost(usize),
     Died,
+    /// A member without a recording was heard for the last time, and nobody has missed it since.
+    Unheard,
 }
 
 impl Happening {
@@ -62,7 +64,7 @@ impl Happening {
             Self::MemberStatus(_) | Self::Progress(_) => 3,
             Self::Sent(_) => 4,
             Self::Lost(_) => 5,
-            Self::Died => 6,
+            Self::Died | Self::Unheard => 6,
         }
     }
 }
@@ -253,7 +255,15 @@ impl Timeline {
             }
             let is_silent = |heard: &Time| booted.is_some() || *heard + SILENCE < end;
             if let Some(heard) = heard.filter(is_silent) {
-                self.add(heard + Span(1), *id, Happening::Died);
+                // Followers do not talk to each other, so only an unanswered message is evidence.
+                let is_unanswered =
+                    |way: &Way| way.to == *id && heard + Span(SILENCE.0 / 2) < way.sent;
+                let what = if booted.is_some() || self.ways.iter().any(is_unanswered) {
+                    Happening::Died
+                } else {
+                    Happening::Unheard
+                };
+                self.add(heard + Span(1), *id, what);
             }
         }
     }

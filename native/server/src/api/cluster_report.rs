@@ -5,6 +5,7 @@
 //! Viewers of the cluster share one [`survey`], which runs only while there are any.
 
 mod clients;
+mod recording;
 mod report;
 mod survey;
 mod top;
@@ -25,6 +26,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
+use self::recording::Outgoing;
 use self::report::Summarize;
 use super::ms_since_1970;
 use crate::driver::NodeHandle;
@@ -33,6 +35,7 @@ use crate::peer::{NotAsked, Peers};
 use crate::telemetry::incidents::{Incident, note};
 
 pub(crate) use self::clients::{SessionFilter, WatchFilter, sessions, watches};
+pub(crate) use self::recording::Part;
 pub(crate) use self::report::{
     lifecycle, member_role_name, role_name, state_without_node, stream_name,
 };
@@ -68,20 +71,25 @@ pub(crate) enum Question {
     Top(usize),
     /// That it disconnects some clients.
     Disconnect(DisconnectQuery),
+    /// The first part of its flight recording, or the one that follows.
+    Recording(Option<u64>),
 }
 
 /// Answers the questions of members and takes samples, for as long as it is polled.
 pub(crate) async fn answer_members(peers: Peers, summarize: Summarize) {
     let metric_history = Rc::new(RefCell::new(MetricHistory::default()));
-    let known = Rc::clone(&metric_history);
+    let recordings = Rc::new(Outgoing::default());
+    let (known, outgoing) = (Rc::clone(&metric_history), Rc::clone(&recordings));
     peers.answer_with(Box::new(move |peers, question| {
-        Box::pin(answer(peers, summarize, Rc::clone(&known), question))
+        let (known, outgoing) = (Rc::clone(&known), Rc::clone(&outgoing));
+        Box::pin(answer(peers, summarize, known, outgoing, question))
     }));
     let mut samples = interval(EVERY);
     samples.set_missed_tick_behavior(MissedTickBehavior::Delay);
     samples.tick().await;
     loop {
         samples.tick().await;
+        recordings.drop_idle();
         let now_ms = ms_since_1970(SystemTime::now());
         metric_history
             .borrow_mut()
@@ -93,6 +101,7 @@ async fn answer(
     peers: Peers,
     summarize: Summarize,
     metric_history: Rc<RefCell<MetricHistory>>,
+    recordings: Rc<Outgoing>,
     question: Value,
 ) -> Value {
     match serde_json::from_value(question) {
@@ -124,6 +133,10 @@ async fn answer(
                     .map(|node| shed_clients(&node, query))
             )
         }
+        Ok(Question::Recording(number)) => {
+            let node = peers.lifecycle().node();
+            json!(node.and_then(|node| recordings.part(&node, number)))
+        }
         // It is of a later version.
         Err(_) => Value::Null,
     }
@@ -141,6 +154,19 @@ pub(crate) async fn metric_history(peers: &Peers, of: NodeId) -> Result<api::Fig
         id: of.server_id(),
         samples,
     })
+}
+
+/// A part of a member's flight recording.
+///
+/// # Errors
+/// Why the member did not send it.
+pub(crate) async fn recording(
+    peers: &Peers,
+    of: NodeId,
+    next: Option<u64>,
+) -> Result<Part, String> {
+    let answer = ask(peers, of, &Question::Recording(next)).await?;
+    serde_json::from_value(answer).map_err(|error| error.to_string())
 }
 
 /// Has the leader transfer its leadership.

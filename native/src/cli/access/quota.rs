@@ -3,15 +3,14 @@
 
 use std::process::ExitCode;
 
-use otterkeeper_node::request::{Acl, CreateMode, Error, Op, ReadKind, Request, Response};
-use otterkeeper_node::service::path;
-use otterkeeper_node::service::quota::{Limits, Usage, limits_path, of_limits, stats_path};
+use otterkeeper_node::request::{Acl, Error, Op, ReadKind, Request, Response};
+use otterkeeper_node::service::quota::lookup::{Lookup, Quota, change};
+use otterkeeper_node::service::quota::{Limits, limits_path};
 
 use serde_json::json;
 
 use crate::cli::args::values::{present_znode, znode};
 use crate::cli::console::failure::Failure;
-use crate::cli::remote::listing::all_paths;
 use crate::cli::remote::{Remote, Session};
 
 /// Show, set or remove the quota of a subtree.
@@ -120,16 +119,12 @@ pub(crate) struct DeleteArgs {
 
 pub(crate) async fn list(args: ListArgs, session: &mut Session<'_>) -> Result<(), Failure> {
     let path = args.path;
-    let Some((limits, _)) = limits(session, &path).await? else {
+    let found = look_up(session, &path).await?;
+    let Some(&Quota { limits, used, .. }) = found.own() else {
         let none = json!({ "path": path, "quota": null });
         return session.print_or_json(format_args!("quota for {path} does not exist"), &none);
     };
-    let mut used = Usage::default();
-    if let Response::Data { data, .. } = session.look_up(ReadKind::Data, &stats_path(&path)).await?
-    {
-        used = Usage::parse(&data.unwrap_or_default());
-    }
-    let others = overlapping(session, &path).await?;
+    let others = Vec::from_iter(found.overlapping().map(String::as_str));
     let limit =
         |(count, bytes): (Option<i64>, Option<i64>)| json!({ "count": count, "bytes": bytes });
     let json = json!({
@@ -171,9 +166,10 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
         let why = format!("{path} does not exist; create it first, or add --allow-missing");
         return Err(session.refuse(Error::NoNode, &why));
     }
-    let old = limits(session, &path).await?;
+    let found = look_up(session, &path).await?;
+    let old = found.own();
     if old.is_none()
-        && let Some(other) = overlapping(session, &path).await?.first()
+        && let Some(other) = found.overlapping().next()
     {
         let place = match other.len() < path.len() {
             true => "above",
@@ -184,10 +180,10 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
             session.word(other)
         )));
     }
-    let (mut all, version) = old.unwrap_or((Limits::default(), -1));
+    let mut all = old.map(|quota| quota.limits).unwrap_or_default();
     all.soft = (new.count.or(all.soft.0), new.bytes.or(all.soft.1));
     all.hard = (new.hard_count.or(all.hard.0), new.hard_bytes.or(all.hard.1));
-    write(session, &path, &all, (0 <= version).then_some(version)).await
+    write(session, &path, &all, old.map(|quota| quota.version)).await
 }
 
 pub(crate) async fn delete(args: DeleteArgs, session: &mut Session<'_>) -> Result<(), Failure> {
@@ -205,39 +201,23 @@ pub(crate) async fn delete(args: DeleteArgs, session: &mut Session<'_>) -> Resul
         all.hard.0.filter(|_| !goes(args.hard_count)),
         all.hard.1.filter(|_| !goes(args.hard_bytes)),
     );
-    if all != Limits::default() {
-        return write(session, &path, &all, Some(version)).await;
-    }
-    let delete = |path| Op::Delete { path, version: -1 };
-    let request = Request::Multi(vec![delete(stats_path(&path)), delete(limits_path(&path))]);
-    session.change_all(&path, request).await
+    write(session, &path, &all, Some(version)).await
 }
 
-/// The subtrees with a quota that contain this one or are part of it.
-async fn overlapping(session: &mut Session<'_>, path: &str) -> Result<Vec<String>, Failure> {
-    let mut found = Vec::new();
-    let mut above = path;
-    while above != "/" {
-        above = path::parent(above);
-        if limits(session, above).await?.is_some() {
-            found.push(above.to_owned());
-        }
+async fn look_up(session: &mut Session<'_>, path: &str) -> Result<Lookup, Failure> {
+    if session.needs_latest() {
+        // The session sees no older state afterwards.
+        limits(session, path).await?;
     }
-    let own = limits_path(path);
-    match all_paths(session, path::parent(&own)).await {
-        Ok(places) => {
-            let others = places.iter().filter(|place| **place != own);
-            found.extend(
-                others
-                    .filter_map(|place| of_limits(place))
-                    .map(str::to_owned),
-            );
-        }
-        // There is no quota here or below.
-        Err(failure) if failure.is(Error::NoNode) => {}
-        Err(failure) => return Err(failure),
+    let mut lookup = Lookup::new(path);
+    while let Some(request) = lookup.request() {
+        let answered = lookup.answered(session.call(path, request).await?);
+        answered.map_err(|error| Failure::Refused {
+            error,
+            path: limits_path(path),
+        })?;
     }
-    Ok(found)
+    Ok(lookup)
 }
 
 /// The limits of a subtree, and the version of the znode that holds them.
@@ -262,11 +242,10 @@ pub(crate) async fn replace(
     path: &str,
     limits: &Limits,
 ) -> Result<(), Failure> {
-    let old = self::limits(session, path).await?;
-    let ops = match old {
-        Some((_, version)) => vec![set_limits(path, limits, version)],
-        None => create_limits(session, path, limits).await?,
-    };
+    let version = self::limits(session, path)
+        .await?
+        .map(|(_, version)| version);
+    let ops = prepare(session, path, limits, version).await?;
     session.multi(path, Request::Multi(ops)).await
 }
 
@@ -276,45 +255,22 @@ async fn write(
     limits: &Limits,
     version: Option<i32>,
 ) -> Result<(), Failure> {
-    match version {
-        Some(version) => {
-            let set = set_limits(path, limits, version);
-            session.request(path, Request::Write(set)).await?;
-            Ok(())
-        }
-        None => {
-            let ops = create_limits(session, path, limits).await?;
-            session.change_all(path, Request::Multi(ops)).await
-        }
+    match <[Op; 1]>::try_from(prepare(session, path, limits, version).await?) {
+        Ok([op]) => session.request(path, Request::Write(op)).await.map(drop),
+        Err(ops) => session.change_all(path, Request::Multi(ops)).await,
     }
 }
 
-/// The operation that changes the limits of a subtree with a quota.
-fn set_limits(path: &str, limits: &Limits, version: i32) -> Op {
-    Op::set_data(limits_path(path), Some(limits.to_string().into()), version)
-}
-
-/// The operations that give a subtree its first quota. The parents of their znodes are created at once.
-async fn create_limits(
+/// Creates the parents that a change of the limits needs, and returns its operations.
+async fn prepare(
     session: &Session<'_>,
     path: &str,
     limits: &Limits,
+    version: Option<i32>,
 ) -> Result<Vec<Op>, Failure> {
-    let place = limits_path(path);
-    let create = |path: &str, data| Op::create(path, data, CreateMode::Persistent).inheriting();
-    let mut above = Vec::new();
-    let mut at = path::parent(&place);
-    while at != path::QUOTA {
-        above.push(at.to_owned());
-        at = path::parent(at);
+    let (parents, ops) = change(path, version, limits);
+    for parent in parents {
+        session.create_if_missing(&parent, Acl::inherited()).await?;
     }
-    for path in above.iter().rev() {
-        session.create_if_missing(path, Acl::inherited()).await?;
-    }
-    let limits = Some(limits.to_string().into());
-    let used = Some(Usage::default().to_string().into());
-    Ok(vec![
-        create(&place, limits),
-        create(&stats_path(path), used),
-    ])
+    Ok(ops)
 }

@@ -17,12 +17,12 @@ mod transfer;
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
-use indicatif::HumanBytes;
-use otterkeeper_api::members::PendingChange;
 use otterkeeper_api::names::{MemberRole, State};
+use otterkeeper_server::diagnosis::answers::{Answer, Answers, NoStatus, id_at, refusals};
+use otterkeeper_server::diagnosis::verdict::{pending_changes, verdict};
 use serde_json::{Value, json};
 
-use self::survey::{Answer, Answers, NoStatus, refusals, statuses, survey};
+use self::survey::survey;
 use super::config;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::print::outln;
@@ -177,7 +177,7 @@ fn table(answers: &Answers) -> Table {
                     NoStatus::Down(_) => "down",
                     NoStatus::Refused(_) => "no access",
                 };
-                let id = survey::id_at(answers, server).map(|id| id.to_string());
+                let id = id_at(answers, server).map(|id| id.to_string());
                 table.add_row([id.as_deref().unwrap_or("?"), server, state]);
                 continue;
             }
@@ -217,166 +217,25 @@ fn table(answers: &Answers) -> Table {
     table
 }
 
-/// The membership changes that the leader is working on.
-pub(super) fn pending_changes(answers: &Answers) -> Vec<String> {
-    let leader = answers.values().flatten().find(|it| it.leads());
-    let describe = |change: &PendingChange| {
-        let id = change.id;
-        let what = pending::outlook(change);
-        let copied = change.copied_bytes.zip(change.total_bytes);
-        let copied = copied.map_or_else(String::new, |(copied, total)| {
-            format!(" ({} of {} copied)", HumanBytes(copied), HumanBytes(total))
-        });
-        format!("member {id} {what}{copied}; `otterkeeper cluster cancel {id}` cancels that")
-    };
-    leader
-        .iter()
-        .flat_map(|answer| &answer.status.pending)
-        .map(describe)
-        .collect()
-}
-
-/// What is wrong with the cluster, if anything.
-pub(crate) fn verdict(answers: &Answers) -> Option<String> {
-    if let Some(message) = survey::several_clusters(answers) {
-        return Some(message);
-    }
-    let waiting = statuses(answers).find(|(_, status)| status.state == State::Forming);
-    if let Some((_, status)) = waiting
-        && let Some(message) = status.obstacle()
-    {
-        return Some(format!("the cluster has not been formed: {message}"));
-    }
-    // Old copies cannot be replaced without a leader, so its absence comes first.
-    let has_leader = statuses(answers).any(|(_, status)| status.leader.is_some());
-    let mut members = statuses(answers).filter(|(_, status)| {
-        status.cluster.is_some() && (has_leader || !status.is_in("old-copy"))
-    });
-    if let Some(message) = members.find_map(|(_, status)| status.obstacle()) {
-        return Some(message.to_owned());
-    }
-    let refusals = refusals(answers);
-    // A server that refuses may be the leader, and its reason may be why the others know none.
-    if refusals.is_none() && !has_leader {
-        return Some(why_no_leader(answers));
-    }
-    let mut down = survey::down(answers);
-    let stale = survey::stale_addresses(answers);
-    down.retain(|server| !stale.contains(server));
-    let down = (!down.is_empty()).then(|| {
-        format!(
-            "a member cannot be reached ({}): check its process and its network",
-            down.join(", ")
-        )
-    });
-    refusals
-        .into_iter()
-        .chain(down)
-        .reduce(|first, second| format!("{first}; {second}"))
-}
-
-/// What an election needs, and which servers it lacks.
-fn why_no_leader(answers: &Answers) -> String {
-    let mut messages = vec![
-        "there is no leader: a majority of the members must be running and able to reach each other"
-            .to_owned(),
-    ];
-    // After a forced removal, most members may be running and still be unable to elect one.
-    if statuses(answers).any(|(_, status)| status.change_pending) {
-        messages.push(
-            "A membership change is pending, which may need a majority of both the old and the \
-             new voters"
-                .to_owned(),
-        );
-    }
-    let down = survey::down(answers);
-    if !down.is_empty() {
-        messages.push(format!("Unreachable: {}", down.join(", ")));
-    }
-    messages.extend(
-        statuses(answers).find_map(|(server, it)| Some(format!("{server}: {}", it.obstacle()?))),
-    );
-    messages.join(". ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn check(members: &[Value], expected: Option<&str>) {
-        let verdict = verdict(&survey::answers_of(members));
-        match (&verdict, expected) {
-            (Some(verdict), Some(part)) => assert!(verdict.contains(part), "{verdict}"),
-            _ => assert_eq!(verdict.as_deref(), expected),
-        }
-    }
-
-    #[test]
-    fn the_verdict_names_the_cause() {
-        let of = |cluster: &str| json!({ "cluster": cluster, "leader": 1 });
-        check(&[of("a"), of("a")], None);
-        check(
-            &[of("a"), of("b"), of("a")],
-            Some(
-                "2 separate clusters (h:1, h:3: serving clients, 0 znodes; h:2: serving \
-                 clients, 0 znodes)",
-            ),
-        );
-        check(&[of("a"), Value::Null], Some("cannot be reached (h:2)"));
-        check(
-            &[json!({ "cluster": "a", "leader": null })],
-            Some("no leader"),
-        );
-        let expired = json!("the certificate has expired");
-        check(
-            &[
-                json!({ "leader": null }),
-                expired.clone(),
-                expired,
-                Value::Null,
-            ],
-            Some(
-                "status of h:2, h:3: the certificate has expired; a member cannot be reached (h:4)",
-            ),
-        );
-        let waits = "the first start needs all members, and waits for member 3 at h:3";
-        check(
-            &[json!({ "state": "forming", "waits_for": waits })],
-            Some(waits),
-        );
-    }
-
-    #[test]
-    fn without_a_leader_the_missing_voter_is_named() {
-        let waits = json!({ "cluster": "a", "leader": null, "change_pending": true });
-        check(
-            &[waits.clone(), Value::Null, waits],
-            Some("both the old and the new voters. Unreachable: h:2"),
-        );
-    }
-
-    #[test]
-    fn an_address_is_stale_only_if_every_member_has_answered_and_none_lists_it() {
-        let leader = |members: Value, other_members: Value| {
-            json!({
-                "id": 1, "role": "leader", "leader": 1,
-                "members": members, "other_members": other_members,
-            })
-        };
-        let (alone, pair) = (json!([{ "id": 1 }]), json!([{ "id": 1 }, { "id": 2 }]));
-        check(&[leader(alone.clone(), json!([])), Value::Null], None);
-
-        let unreachable = Some("cannot be reached (h:2)");
-        check(&[leader(pair, json!([])), Value::Null], unreachable);
-        let listed = json!([{ "id": 2, "http": "h:2" }]);
-        check(&[leader(alone, listed), Value::Null], unreachable);
+    /// The answers of `h:1`, `h:2` and so on. Null is a server that is down, a string a refusal.
+    fn answers_of(members: &[Value]) -> Answers {
+        let answers = members.iter().map(|status| match status {
+            Value::Null => Err(NoStatus::Down(String::new())),
+            Value::String(why) => Err(NoStatus::Refused(why.clone())),
+            status => Answer::read(status.clone()),
+        });
+        (1..).map(|port| format!("h:{port}")).zip(answers).collect()
     }
 
     #[test]
     fn a_member_that_is_down_has_the_id_that_the_others_agree_on() {
         let lists = |id| json!({ "other_members": [{ "id": id, "http": "h:3" }] });
         for (second, expected) in [(7, "7"), (8, "?")] {
-            let answers = survey::answers_of(&[lists(7), lists(second), Value::Null]);
+            let answers = answers_of(&[lists(7), lists(second), Value::Null]);
             let table = table(&answers).to_string();
             let words = Vec::from_iter(table.split_whitespace());
             assert!(words.ends_with(&[expected, "h:3", "down"]), "{table}");
@@ -387,7 +246,7 @@ mod tests {
     fn the_table_shows_learners_and_the_feature_level() {
         let members = json!([{ "id": 1, "role": "voter" }, { "id": 2, "role": "learner" }]);
         let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 5, "connections": 7 });
-        let table = table(&survey::answers_of(&[
+        let table = table(&answers_of(&[
             of(1),
             of(2),
             json!("it wants TLS"),

@@ -1,19 +1,17 @@
 //! `otterkeeper flight save`: gathers the flight recordings of all members into one file, for the page.
 
 use core::time::Duration;
-use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::anyhow;
 use axum::http::Request;
-use otterkeeper_node::base::time::Time;
-use otterkeeper_node::flight::wire::{Pieces, Records, begin};
-use otterkeeper_node::flight::{Piece, Recorder};
+use otterkeeper_node::flight::collection::Collection;
 use otterkeeper_node::wire::format::FLIGHT;
+use otterkeeper_server::diagnosis::answers::Answer;
 use tokio::time::timeout;
 
-use super::admin::survey::{Answer, survey};
+use super::admin::survey::survey;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::progress::progress;
 use crate::cli::console::terminal::print_error;
@@ -53,36 +51,23 @@ struct Save {
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let Command::Save(args) = &args.command;
     let mut output = Output::open(&args.file)?;
-    let mut bytes = Vec::new();
     let runtime = tokio::runtime::LocalRuntime::new()?;
-    let (saved, silent) = runtime.block_on(gather(args, &mut bytes))?;
+    let (saved, silent) = runtime.block_on(gather(args));
     for (server, why) in &silent {
         print_error(&format!("cannot get a recording from {server}: {why}"));
     }
-    if saved.is_empty() {
+    if saved.members.is_empty() {
         return Ok(ExitCode::from(UNREACHABLE));
     }
-    let lines = saved.iter().map(|Saved { recorder, first }| {
-        let seconds = recorder.saved.since(*first).as_ms() / 1_000;
-        format!("member {}: the last {seconds} s", recorder.id)
-    });
-    output.write(&bytes)?;
+    let lines = saved.members.iter();
+    let lines = lines.map(|(id, span)| format!("member {id}: the last {} s", span.as_ms() / 1_000));
+    output.write(&saved.bytes)?;
     output.finish(&lines.collect::<Vec<_>>().join("\n"))?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// A recording that was saved.
-struct Saved {
-    recorder: Recorder,
-    /// The time of its first record.
-    first: Time,
-}
-
-/// Asks all members, and writes what they answer. Returns the recordings, and why the others gave none.
-async fn gather(
-    args: &Save,
-    out: &mut impl Write,
-) -> anyhow::Result<(Vec<Saved>, Vec<(String, String)>)> {
+/// Asks all members. Returns the recordings, and why the others gave none.
+async fn gather(args: &Save) -> (Collection, Vec<(String, String)>) {
     let answers = survey(&args.administrator.servers).await;
     // The leader has the most of the log.
     let mut members: Vec<(&String, Option<bool>)> = answers
@@ -90,9 +75,8 @@ async fn gather(
         .map(|(server, answer)| (server, answer.as_ref().ok().map(Answer::leads)))
         .collect();
     members.sort_by_key(|(_, leads)| *leads != Some(true));
-    let (mut saved, mut silent) = (Vec::new(), Vec::new());
+    let (mut saved, mut silent) = (Collection::default(), Vec::new());
     let mut wants_data = args.with_data;
-    out.write_all(&begin())?;
     for (server, _) in members {
         if let Err(why)
         | Ok(Answer {
@@ -103,16 +87,13 @@ async fn gather(
             continue;
         }
         let answer = recording_of(args, server, wants_data).await;
-        match answer.and_then(|bytes| Ok((check(&bytes)?, bytes))) {
-            Ok((recording, bytes)) => {
-                out.write_all(&bytes[begin().len()..])?;
-                saved.push(recording);
-                wants_data = false;
-            }
+        let damaged = |error| anyhow!(FLIGHT.describe(error));
+        match answer.and_then(|bytes| saved.add(&bytes).map_err(damaged)) {
+            Ok(()) => wants_data = false,
             Err(why) => silent.push((server.clone(), format!("{why:#}"))),
         }
     }
-    Ok((saved, silent))
+    (saved, silent)
 }
 
 /// The answer of one member.
@@ -146,58 +127,4 @@ async fn recording_of(args: &Save, server: &str, with_data: bool) -> anyhow::Res
     }
     bar.finish_and_clear();
     Ok(bytes)
-}
-
-/// Makes sure that an answer is whole.
-fn check(bytes: &[u8]) -> anyhow::Result<Saved> {
-    let wrong = |error| anyhow!(FLIGHT.describe(error));
-    let mut recorder = None;
-    let mut first = Time::NEVER;
-    let mut is_whole = false;
-    for piece in Pieces::new(bytes).map_err(wrong)? {
-        let piece = piece.map_err(wrong)?;
-        is_whole = piece == Piece::End;
-        match piece {
-            Piece::Recorder(one) => recorder = Some(one),
-            Piece::Rare(block) | Piece::Common(block) => {
-                let record = Records::new(&block).next().transpose().map_err(wrong)?;
-                first = record.map_or(first, |record| first.min(record.time));
-            }
-            _ => {}
-        }
-    }
-    match recorder.filter(|_| is_whole) {
-        Some(recorder) => Ok(Saved { recorder, first }),
-        None => Err(anyhow!("the response was truncated")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use otterkeeper_node::base::id::NodeId;
-    use otterkeeper_node::base::time::Span;
-    use otterkeeper_node::flight::wire::put_piece;
-
-    use super::*;
-
-    #[test]
-    fn half_an_answer_is_refused() {
-        let recorder = Recorder {
-            id: NodeId(1),
-            version: "1".to_owned(),
-            members: vec![NodeId(1)],
-            started: Time(8),
-            saved: Time(9),
-            election: (Span(1), Span(2)),
-            heartbeat: Span(1),
-        };
-        let mut bytes = begin();
-        put_piece(&Piece::Recorder(recorder), &mut bytes);
-        let half = bytes.len();
-        put_piece(&Piece::End, &mut bytes);
-        assert!(check(&bytes).is_ok());
-        for end in 0..half + 1 {
-            assert!(check(&bytes[..end]).is_err(), "{end}");
-        }
-    }
 }

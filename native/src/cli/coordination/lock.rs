@@ -11,8 +11,7 @@ use bytes::Bytes;
 use otterkeeper_client::internal::Lease;
 use otterkeeper_client::{Running, unique};
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent, MOST_HOLDERS};
-use otterkeeper_node::request::Listed;
+use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent, MOST_HOLDERS, contenders};
 use otterkeeper_node::service::path;
 use otterkeeper_server::os::quoting::shell_word;
 use tokio::time::sleep;
@@ -267,12 +266,10 @@ impl Guarded {
 
 /// What a lock's first znode says of its holder; `None` if this cannot be read.
 async fn holder(session: &Session<'_>, path: &str) -> Option<String> {
-    let contenders = children(session, path, true, usize::MAX).await.ok()?;
-    let number = |znode: &&Listed| {
-        let digits = znode.name.rsplit(|letter: char| !letter.is_ascii_digit());
-        digits.map(str::to_owned).next()
-    };
-    let first = contenders.iter().min_by_key(number)?;
+    let znodes = children(session, path, true, usize::MAX).await.ok()?;
+    let names = Vec::from_iter(znodes.iter().map(|znode| znode.name.clone()));
+    let first = *contenders(&names).first()?;
+    let first = znodes.iter().find(|znode| znode.name == *first)?;
     let name = shown(first.data.as_deref()?);
     (!name.is_empty()).then(|| format!(", held by {name}"))
 }

@@ -44,7 +44,7 @@ pub fn is_clock(key: &str) -> bool {
 pub fn value(model: &Model, id: NodeId, key: &str) -> Option<String> {
     let (words, cluster) = (&model.words, model.cluster());
     let Some(member) = cluster.member(id) else {
-        return (key == VALUES[0]).then(|| words.get("role-down"));
+        return (key == VALUES[0]).then(|| words.get(model.role_key(id)));
     };
     let now = cluster.clock(id);
     let ms = |us: u64| format!("{} ms", us / 1_000);

@@ -11,7 +11,9 @@ pub type Reply<T> = Result<T, ApiError>;
 pub enum ApiError {
     /// The request needs an administrator's credentials.
     AdminsOnly,
-    /// Any other failure, in the words of the server or the browser.
+    /// The server has not replied.
+    NoReply,
+    /// Any other failure, in the words of the server.
     Other(String),
 }
 
@@ -20,6 +22,7 @@ impl ApiError {
     pub fn text(&self, words: &Words) -> String {
         match self {
             Self::AdminsOnly => words.get("live-admins-only"),
+            Self::NoReply => words.get("live-no-reply"),
             Self::Other(message) => message.clone(),
         }
     }

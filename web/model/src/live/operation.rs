@@ -3,70 +3,87 @@
 use otterkeeper_api::members::{NewMember, NextLeader};
 use otterkeeper_sim::base::id::NodeId;
 
-use super::json::body;
+use super::json::{Reply, body};
 
-/// An operation, which waits for its confirmation.
+/// An operation that has started.
+pub struct Task {
+    pub operation: Operation,
+    /// `None` while it runs. A success has the text that says so.
+    pub result: Option<Reply<String>>,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Operation {
     /// The member is to lead.
     Transfer(NodeId),
     Promote(NodeId),
     Remove(NodeId),
-    /// Adds a member with this address, as a learner or with a vote.
+    /// Adds a member with this URL, as a learner or with a vote.
     Add {
         id: NodeId,
-        address: String,
+        url: String,
         learner: bool,
     },
     Backup,
+    SaveRecording,
     /// Ends the session with this ID.
     EndSession(String),
 }
 
 impl Operation {
-    /// The key of the text that says what it will do.
+    /// The key of its name.
     pub const fn key(&self) -> &'static str {
         match self {
-            Self::Transfer(_) => "live-transfer-will",
-            Self::Promote(_) => "live-promote-will",
-            Self::Remove(_) => "live-remove-will",
-            Self::Add { learner: true, .. } => "live-learner-will",
-            Self::Add { .. } => "live-add-will",
-            Self::Backup => "live-backup-will",
-            Self::EndSession(_) => "live-end-will",
+            Self::Transfer(_) => "live-transfer",
+            Self::Promote(_) => "live-promote",
+            Self::Remove(_) => "live-remove",
+            Self::Add { .. } => "live-add",
+            Self::Backup => "live-backup",
+            Self::SaveRecording => "live-flight-save",
+            Self::EndSession(_) => "live-end",
         }
     }
 
-    pub const fn member(&self) -> u64 {
+    /// The ID of the member or the session that it is about.
+    pub fn subject(&self) -> String {
         match self {
             Self::Transfer(id) | Self::Promote(id) | Self::Remove(id) | Self::Add { id, .. } => {
-                id.0
+                id.to_string()
             }
-            Self::Backup | Self::EndSession(_) => 0,
+            Self::EndSession(id) => id.clone(),
+            Self::Backup | Self::SaveRecording => String::new(),
         }
     }
 
-    /// Method, path and body.
-    pub fn request(&self) -> (&'static str, String, String) {
+    /// Adds a member as the form describes it. `scheme` is for an address without one.
+    ///
+    /// # Errors
+    /// The key of the text that says which field is wrong.
+    pub fn add(id: &str, address: &str, scheme: &str, learner: bool) -> Result<Self, &'static str> {
+        let id = id
+            .trim()
+            .parse()
+            .ok()
+            .filter(|id| *id <= NodeId::MAX_SERVER_ID);
+        let (id, address) = (NodeId::of_server(id.ok_or("live-bad-id")?), address.trim());
+        let scheme = if address.contains("://") { "" } else { scheme };
+        let url = format!("{scheme}{address}");
+        Ok(Self::Add { id, url, learner })
+    }
+
+    /// Method, path and body; `None` for a recording, which takes a request per member.
+    pub fn request(&self) -> Option<(&'static str, String, String)> {
         let member = |id: &NodeId| format!("api/v1/members/{id}");
-        match self {
-            Self::Transfer(id) => (
-                "POST",
-                "api/v1/leader".into(),
-                body(&NextLeader { id: Some(id.0) }),
-            ),
+        Some(match self {
+            Self::Transfer(id) => {
+                let id = Some(id.server_id());
+                ("POST", "api/v1/leader".into(), body(&NextLeader { id }))
+            }
             Self::Promote(id) => ("POST", member(id) + "/promote", String::new()),
             Self::Remove(id) => ("DELETE", member(id), String::new()),
-            Self::Add {
-                id,
-                address,
-                learner,
-            } => {
-                // Quotes and backslashes cannot be part of an address.
-                let address = address.replace(['"', '\\'], "");
-                let scheme = if address.contains("://") { "" } else { "ws://" };
+            Self::Add { id, url, learner } => {
                 let new = NewMember {
-                    url: format!("{scheme}{address}"),
+                    url: url.clone(),
                     learner: *learner,
                     force: false,
                 };
@@ -74,7 +91,8 @@ impl Operation {
             }
             Self::EndSession(id) => ("DELETE", format!("api/v1/sessions/{id}"), String::new()),
             Self::Backup => ("POST", "api/v1/backup".into(), String::new()),
-        }
+            Self::SaveRecording => return None,
+        })
     }
 }
 
@@ -84,18 +102,14 @@ mod tests {
 
     #[test]
     fn operations_are_requests_of_the_api() {
-        let add = |address: &str| Operation::Add {
-            id: NodeId(4),
-            address: address.to_owned(),
-            learner: true,
-        };
-        let body = "{\"url\":\"ws://10.0.0.4:8080\",\"learner\":true}";
-        for address in ["10.0.0.4:8080", "ws://10.0.0.4:8080", "10.0.0.4\":8080"] {
-            let (method, path, sent) = add(address).request();
-            assert_eq!((method, &*path), ("PUT", "api/v1/members/4"));
-            assert_eq!(sent, body);
+        let body = "{\"url\":\"wss://10.0.0.4:8080\",\"learner\":true}";
+        for address in ["10.0.0.4:8080", "wss://10.0.0.4:8080", " 10.0.0.4:8080 "] {
+            let add = Operation::add("4 ", address, "wss://", true).unwrap();
+            let (method, path, sent) = add.request().unwrap();
+            assert_eq!((method, &*path, &*sent), ("PUT", "api/v1/members/4", body));
         }
-        let (_, path, body) = Operation::Transfer(NodeId(2)).request();
+        assert_eq!(Operation::add("four", "a:1", "", true), Err("live-bad-id"));
+        let (_, path, body) = Operation::Transfer(NodeId(2)).request().unwrap();
         assert_eq!((&*path, &*body), ("api/v1/leader", "{\"id\":2}"));
     }
 }

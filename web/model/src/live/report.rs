@@ -11,6 +11,9 @@ use otterkeeper_sim::raft::note::{Note as RaftNote, Role, RoleReason};
 use otterkeeper_sim::raft::view::PeerView;
 use otterkeeper_sim::sim::{LinkProfile, LinkState};
 
+/// How many changes are kept.
+const CHANGES: usize = 200;
+
 /// What one server has gathered of all members.
 #[derive(Default)]
 pub struct Reported {
@@ -23,6 +26,8 @@ pub struct Reported {
     pub members: Vec<Member>,
     /// How many more voters can fail, by the server's rule.
     pub failure_tolerance: usize,
+    /// The changes of all members that the page has heard of, the newest first.
+    pub changes: Vec<Change>,
 }
 
 /// A state that a server has yet to leave.
@@ -78,7 +83,6 @@ pub struct Report {
     /// The same in a second, since the report before.
     pub rates: Option<[u64; 3]>,
     pub links: Vec<Link>,
-    pub changes: Vec<Change>,
 }
 
 /// A member's connections to another one.
@@ -108,8 +112,15 @@ pub struct Change {
 
 impl Reported {
     pub fn new(cluster: api::Cluster) -> Self {
+        let mut changes = Vec::new();
+        for (id, report) in cluster.reports() {
+            for change in &report.changes {
+                insert(&mut changes, Change::new(NodeId(id), change));
+            }
+        }
         let settings = cluster.settings.unwrap_or_default();
         Self {
+            changes,
             by: cluster.id,
             waits: cluster.lifecycle.and_then(Waits::new),
             at_ms: cluster.at_ms,
@@ -123,8 +134,13 @@ impl Reported {
         }
     }
 
-    /// Computes what happens in a second from the report before.
+    /// Computes what happens in a second from the report before, and keeps the changes that a
+    /// member has taken with it.
     pub fn follow(&mut self, before: &Self) {
+        for change in &before.changes {
+            insert(&mut self.changes, change.clone());
+        }
+        self.name_former_leaders();
         let per_second = |now: u64, then: u64, ms: u64| {
             let more = now.checked_sub(then)?;
             (more * 1_000).checked_div(ms)
@@ -169,12 +185,33 @@ impl Reported {
         voters.map(|member| member.id).collect()
     }
 
-    /// The changes of all members, the newest first.
-    pub fn changes(&self) -> Vec<&Change> {
-        let reports = self.members.iter().filter_map(|one| one.report.as_ref());
-        let mut changes: Vec<&Change> = reports.flat_map(|report| &report.changes).collect();
-        changes.sort_by_key(|change| core::cmp::Reverse(change.at_ms));
-        changes
+    /// Adds the leaders that only their followers still tell of.
+    fn name_former_leaders(&mut self) {
+        for change in self.changes.clone().into_iter().rev() {
+            let (role, term, why) = (Role::Leader, change.term, RoleReason::Won);
+            if let Some(leader) = change.leader {
+                let won = Change {
+                    member: NodeId(leader),
+                    role,
+                    note: Some(Note::Raft(RaftNote::Role { role, term, why })),
+                    ..change
+                };
+                insert(&mut self.changes, won);
+            }
+        }
+    }
+}
+
+/// Adds a change to a list that has the newest first, unless it is known.
+fn insert(changes: &mut Vec<Change>, new: Change) {
+    let is_same = |known: &Change| {
+        (known.member, known.term, known.role) == (new.member, new.term, new.role)
+            && (new.role == Role::Leader || (known.at_ms, known.leader) == (new.at_ms, new.leader))
+    };
+    if !changes.iter().any(is_same) {
+        let position = changes.partition_point(|known| known.at_ms > new.at_ms);
+        changes.insert(position, new);
+        changes.truncate(CHANGES);
     }
 }
 
@@ -189,6 +226,10 @@ impl Member {
             age_ms: member.age_ms.unwrap_or_default(),
             report: member.report.map(|report| Report::new(id, votes, report)),
         }
+    }
+
+    pub const fn is_learner(&self) -> bool {
+        matches!(self.role, MemberRole::Learner)
     }
 
     const fn votes(&self) -> bool {
@@ -239,11 +280,6 @@ impl Report {
             totals: [report.reads, report.writes, report.syncs],
             rates: None,
             links: report.links.iter().map(Link::new).collect(),
-            changes: report
-                .changes
-                .iter()
-                .map(|one| Change::new(id, one))
-                .collect(),
         }
     }
 }

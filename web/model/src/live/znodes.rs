@@ -1,13 +1,13 @@
 //! The znode browser: the tree, the search, the chosen znode and the open dialog. Persistent watches keep them current.
 
 pub(super) mod ask;
-mod chosen;
+pub(super) mod chosen;
 pub(super) mod deletion;
 pub(super) mod dialog;
 pub(super) mod editor;
 pub(super) mod highlight;
 pub(super) mod link;
-mod quota;
+pub(super) mod refusal;
 mod search;
 pub(super) mod tree;
 pub(super) mod value;
@@ -18,18 +18,22 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use otterkeeper_sim::request::{Error, Op, Request, Response, WatchEvent, WatchKind, WatchMode};
 use otterkeeper_sim::service::path;
+use otterkeeper_sim::service::quota::Usage;
 
 use self::ask::{Ask, Purpose};
 use self::chosen::Chosen;
 use self::deletion::Deletion;
 use self::dialog::Dialog;
 use self::editor::{Editor, Value};
+use self::refusal::Refusal;
 use self::search::Search;
 use self::tree::{Row, Tree};
 use self::watchers::Watchers;
 
 /// Reports between two requests for the watchers, where that is cheap.
 const WATCHERS_PAUSE: u32 = 10;
+/// Reports between two reads of the ACL and the quotas.
+const POLL_EVERY: u32 = 4;
 
 #[derive(Default)]
 pub struct Znodes {
@@ -40,7 +44,16 @@ pub struct Znodes {
     pub chosen: Chosen,
     pub dialog: Option<Dialog>,
     /// How the last action went: the key of a text, or the server's refusal.
-    pub outcome: Option<Result<&'static str, Error>>,
+    pub outcome: Option<Result<&'static str, Refusal>>,
+    /// The server's words on the reply that is being handled.
+    pub cause: Option<String>,
+    /// Since when the page has no session, by the visitor's clock, and the server's words on it.
+    pub outage: Option<(u64, Option<String>)>,
+    /// When the search and the watchers were read, by the visitor's clock.
+    pub searched_ms: u64,
+    pub watchers_ms: u64,
+    /// How many reports have come.
+    reports: u32,
     /// Whether a change is under way. A second click must not send it twice.
     pub is_busy: bool,
     pub watchers: Watchers,
@@ -111,12 +124,12 @@ impl Znodes {
         let data = editor.draft.clone().filter(|_| !self.is_busy)?;
         // A znode that was deleted and created again can have the same version, so the server would not notice.
         if editor.stored.stat.czxid != editor.base.stat.czxid {
-            self.outcome = Some(Err(Error::BadVersion));
+            self.outcome = Some(Err(Refusal::Error(Error::BadVersion)));
             return None;
         }
         let path = self.chosen.path.clone();
         let set = Op::set_data(path.clone(), Some(data.clone()), editor.base.stat.version);
-        self.is_busy = true;
+        (self.is_busy, self.outcome) = (true, None);
         Some((Purpose::Save(path, data), Request::Write(set)))
     }
 
@@ -134,6 +147,11 @@ impl Znodes {
     /// Carries out the open dialog.
     pub fn confirm(&mut self) -> Vec<Ask> {
         let dialog = self.dialog.as_ref().filter(|_| !self.is_busy);
+        self.outcome = dialog
+            .and_then(Dialog::invalid_path)
+            .map(Refusal::Path)
+            .map(Err);
+        let dialog = dialog.filter(|_| self.outcome.is_none());
         let requests = dialog.and_then(|dialog| dialog.requests(&self.chosen));
         let requests = requests.into_iter().flatten();
         let mut asks: Vec<Ask> = requests.map(|one| (Purpose::Nothing, one)).collect();
@@ -153,7 +171,7 @@ impl Znodes {
                     self.stale.insert(path);
                     return Vec::new();
                 }
-                return Vec::from_iter(self.chosen.answered(&detail, result));
+                return self.chosen.answered(detail, result);
             }
             Purpose::Deletion(path) => {
                 if let Some(Dialog::Delete(deletion)) = &mut self.dialog {
@@ -161,6 +179,13 @@ impl Znodes {
                 }
             }
             Purpose::Save(path, data) => {
+                let stored = self.chosen.stat().unwrap_or_default().data_length;
+                let bytes = data.len() as i64 - i64::from(stored);
+                let more = Usage { count: 0, bytes };
+                let outcome = result
+                    .as_ref()
+                    .map_err(|error| self.refusal(*error, &path, more));
+                (self.outcome, self.is_busy) = (Some(outcome.map(|_| "browser-saved")), false);
                 let editor = match path == self.chosen.path {
                     true => self.chosen.editor.as_mut(),
                     false => self.drafts.get_mut(&path),
@@ -170,11 +195,9 @@ impl Znodes {
                     editor.saved(Value { data, stat });
                 }
                 self.drafts.retain(|_, draft| draft.is_changed());
-                (self.outcome, self.is_busy) = (Some(result.map(|_| "browser-saved")), false);
                 return self.chosen.read();
             }
             Purpose::Change => return self.changed_by_dialog(result),
-            Purpose::Login => return self.reread(),
             Purpose::Detail(..) | Purpose::Nothing => {}
         }
         Vec::new()
@@ -184,21 +207,74 @@ impl Znodes {
         self.is_busy = false;
         // A first quota is made of new znodes too.
         let is_new = matches!(self.dialog, Some(Dialog::Create { .. }));
+        let is_deletion = matches!(self.dialog, Some(Dialog::Delete(_)));
         let (path, done) = match result.and_then(first_result) {
+            Err(Error::NoNode | Error::NotEmpty) if is_deletion && self.chosen.stat().is_some() => {
+                let count = self.doom();
+                self.outcome = Some(Err(Refusal::Recounted));
+                return vec![count];
+            }
             Err(error) => {
-                self.outcome = Some(Err(error));
+                let path = match &self.dialog {
+                    Some(Dialog::Create { path, .. }) => path,
+                    _ => "",
+                };
+                self.outcome = Some(Err(self.refusal(error, path, Usage { count: 1, bytes: 0 })));
                 return self.chosen.read();
             }
             Ok(Response::Created { path, .. }) if is_new => (path, "browser-created"),
-            Ok(Response::Deleted) => (path::parent(&self.chosen.path).into(), "browser-deleted"),
+            Ok(_) if is_deletion => (path::parent(&self.chosen.path).into(), "browser-deleted"),
             Ok(_) => (self.chosen.path.clone(), "browser-saved"),
         };
         // A visitor who has left the dialog stays where they are.
-        let asks = match self.dialog {
+        let mut asks = match self.dialog {
             Some(_) => self.visit(&link::address(&path)),
             None => self.chosen.read(),
         };
         self.outcome = Some(Ok(done));
+        asks.extend(self.search_again());
+        asks
+    }
+
+    /// Why the server has refused a change that would add `more` at `path`.
+    fn refusal(&self, error: Error, path: &str, more: Usage) -> Refusal {
+        let quota = self
+            .chosen
+            .lookup()
+            .and_then(|lookup| lookup.covering.first());
+        let quota = quota.filter(|quota| {
+            let is_below = path.starts_with(&*path::prefix(&quota.subtree));
+            error == Error::QuotaExceeded && (is_below || path == quota.subtree)
+        });
+        let known = quota.and_then(|quota| Refusal::of_quota(quota, more));
+        let cause = self.cause.clone().map(Refusal::Cause);
+        known.or(cause).unwrap_or(Refusal::Error(error))
+    }
+
+    /// Stops waiting for the reply to a change. If it still comes, it replaces this outcome.
+    pub fn give_up(&mut self) {
+        if core::mem::take(&mut self.is_busy) {
+            self.outcome = Some(Err(Refusal::Error(Error::OutcomeUnknown)));
+        }
+    }
+
+    pub fn search_again(&mut self) -> Vec<Ask> {
+        self.search.start(self.search.query.clone())
+    }
+
+    /// Drops what the earlier user could read, except drafts, and reads again in a new session.
+    pub fn change_user(&mut self) -> Vec<Ask> {
+        self.give_up();
+        self.chosen = Chosen {
+            path: core::mem::take(&mut self.chosen.path),
+            editor: self.chosen.editor.take().filter(Editor::is_changed),
+            ..Chosen::default()
+        };
+        (self.watchers, self.dialog) = (Watchers::default(), None);
+        let asks = self.expired();
+        if self.address.is_some() && self.is_valid() {
+            return [asks, self.chosen.read()].concat();
+        }
         asks
     }
 
@@ -211,7 +287,7 @@ impl Znodes {
     pub fn reread(&mut self) -> Vec<Ask> {
         self.stale.extend(self.watched.iter().cloned());
         self.renew_watchers();
-        self.search.start(self.search.query.clone())
+        self.search_again()
     }
 
     /// The session has expired, and its watches with it.
@@ -243,11 +319,18 @@ impl Znodes {
 
     /// Reads again what has changed, and another part of the tree. Called with each report of the cluster.
     pub fn refresh(&mut self) -> Vec<Ask> {
+        // Requests would only pile up until the session is back.
+        if self.outage.is_some() {
+            return Vec::new();
+        }
+        self.reports = self.reports.wrapping_add(1);
         let stale = core::mem::take(&mut self.stale);
         let lists = stale.iter().filter_map(|path| self.tree.reread(path));
         let mut asks: Vec<Ask> = lists.collect();
         if stale.contains(&self.chosen.path) {
             asks.extend(self.chosen.read());
+        } else if self.reports.is_multiple_of(POLL_EVERY) && self.is_valid() {
+            asks.extend(self.chosen.poll());
         }
         asks.extend(self.tree.look_again());
         asks
@@ -334,7 +417,7 @@ mod tests {
         (again.stat.czxid, again.stat.mzxid) = (Index(8), Index(9));
         answer(&mut znodes, Ok(again));
         assert_eq!(znodes.save(), None);
-        assert_eq!(znodes.outcome, Some(Err(Error::BadVersion)));
+        assert_eq!(znodes.outcome, Some(Err(Refusal::Error(Error::BadVersion))));
     }
 
     #[test]
@@ -345,7 +428,7 @@ mod tests {
             Purpose::Change,
             Ok(Response::Multi(results.map(Err).into())),
         );
-        assert_eq!(znodes.outcome, Some(Err(Error::NotEmpty)));
+        assert_eq!(znodes.outcome, Some(Err(Refusal::Error(Error::NotEmpty))));
     }
 
     #[test]

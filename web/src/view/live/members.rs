@@ -2,23 +2,18 @@
 
 use core::ops::RangeInclusive;
 
-use otterkeeper_api::names::MemberRole;
-use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::derived::values::value;
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::live::{Live, Member, Operation, Report, Settings};
 use otterkeeper_web_model::state::{Model, Timeline, Ui};
 use otterkeeper_web_model::view_state::Selection;
-use otterkeeper_web_model::wording;
 use yew::prelude::*;
 
-use super::credentials::credentials;
-use super::{button, bytes};
-use crate::browser::dom;
+use super::{button, bytes, operations};
 use crate::live;
 use crate::model_handle::PanelProps;
-use crate::view::stage::form;
+use crate::view::stage::form_of;
 use crate::view::widgets::term::term_chip;
 
 /// The most nodes that the playground shows.
@@ -44,10 +39,7 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
         .map(|key| html! { <th key={*key} scope="col">{ words.get(key) }</th> });
     let rows = live.cluster.members.iter().map(|member| {
         let id = member.id;
-        let (class, role) = match &member.report {
-            Some(report) => (form(report.view.role), role(words, member, report)),
-            None => ("down", words.get("live-silent")),
-        };
+        let (class, role) = (form_of(&live.cluster, id), words.get(model.role_key(id)));
         let cells: Vec<String> = match &member.report {
             Some(report) => cells(model, live, report),
             None => vec!["\u{2013}".to_owned(); COLUMNS.len()],
@@ -67,14 +59,6 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
             <thead><tr><th scope="col">{ words.get("live-members") }</th>{ for heads }</tr></thead>
             <tbody>{ for rows }</tbody>
         </table>
-    }
-}
-
-/// A member's role: that of its term, or that in the configuration if it has no vote.
-fn role(words: &Words, member: &Member, report: &Report) -> String {
-    match member.role {
-        MemberRole::Learner => words.get("live-learner"),
-        _ => wording::role(words, report.view.role),
     }
 }
 
@@ -98,7 +82,9 @@ fn cells(model: &Model, live: &Live, report: &Report) -> Vec<String> {
         view.commit.0.to_string(),
         match value(model, id, "value-lag").filter(|lag| lag != "0") {
             None => view.applied.0.to_string(),
-            Some(lag) => format!("{} (\u{2212}{lag})", view.applied),
+            Some(lag) => model
+                .words
+                .with("live-behind", &args![index = view.applied, lag]),
         },
         view.durable.0.to_string(),
         trip.map_or_else(unknown, milliseconds),
@@ -113,7 +99,7 @@ fn cells(model: &Model, live: &Live, report: &Report) -> Vec<String> {
 }
 
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
-    let words = &model.words;
+    let (handle, words) = (&props.handle, &model.words);
     let chosen = model.focus.target().and_then(|id| live.cluster.get(id));
     html! {
         <>
@@ -122,14 +108,11 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
                 None => html! { <p class="empty">{ words.get("live-choose") }</p> },
             } }
             <h3>{ words.get("live-operate") }</h3>
-            { match &live.outcome {
-                Some(outcome) => html! { <p class={classes!("quote", outcome.is_err().then_some("bad"))} role="status" data-testid="live-outcome">{ outcome.as_ref().map_or_else(|why| why.text(words), |()| words.get("live-done")) }</p> },
-                None => html! {},
-            } }
-            { if live.is_unlocked { operations(props, words, live, chosen) } else { credentials(&props.handle, words, html! {}) } }
+            { operations::of_members(handle, words, live, chosen) }
             <h3>{ words.get("live-flight") }</h3>
             <p class="sub">{ words.get("live-flight-what") }</p>
-            <div class="row">{ button(&props.handle, "live-flight-save", "", live::save_recording) }</div>
+            <div class="row">{ button(handle, "live-flight-save", "", |handle| live::carry_out(handle, Operation::SaveRecording)) }</div>
+            { operations::results(handle, words, live, |operation| *operation == Operation::SaveRecording) }
             <h3>{ words.get("live-rehearse") }</h3>
             <p class="sub">{ words.get("live-rehearse-what") }</p>
             <div class="row">{ rehearse(props, live) }</div>
@@ -194,7 +177,7 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
         .map(|it| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, it) }</p> });
     let warnings: Vec<Html> = warnings.chain(waits).collect();
     html! {
-        <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ role(words, member, report) }</small>{ close }</div>{ warnings }<dl class="facts">{ for facts }</dl>{ links(words, report) }</>
+        <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ words.get(model.role_key(id)) }</small>{ close }</div>{ warnings }<dl class="facts">{ for facts }</dl>{ links(words, report) }</>
     }
 }
 
@@ -222,63 +205,6 @@ fn links(words: &Words, report: &Report) -> Html {
 
 fn milliseconds(us: u64) -> String {
     format!("{}.{:02} ms", us / 1_000, us / 10 % 100)
-}
-
-fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Member>) -> Html {
-    let handle = &props.handle;
-    let plan = |key: &'static str, operation: Operation| {
-        button(handle, key, "", move |handle| {
-            live::change(handle, |live| live.planned = Some(operation.clone()));
-        })
-    };
-    if let Some(planned) = &live.planned {
-        let will = words.with(planned.key(), &args![node = planned.member()]);
-        return html! {
-            <div role="group" aria-label={words.get("live-operate")}>
-                <p class="quote" role="status" data-testid="live-will">{ will }</p>
-                <div class="row">{ button(handle, "live-yes", "danger", live::operate) }{ button(handle, "live-no", "", |handle| live::change(handle, |live| live.planned = None)) }</div>
-            </div>
-        };
-    }
-    let of_one = chosen.map(|member| {
-        let id = member.id;
-        let leads = member.report.as_ref().is_some_and(|one| one.view.role == Role::Leader);
-        let learner = member.role == MemberRole::Learner;
-        html! {
-            <>
-                { if learner || leads { html! {} } else { plan("live-transfer", Operation::Transfer(id)) } }
-                { if learner { plan("live-promote", Operation::Promote(id)) } else { html! {} } }
-                { plan("live-remove", Operation::Remove(id)) }
-            </>
-        }
-    });
-    let add = handle.listener(move |held, event: SubmitEvent| {
-        event.prevent_default();
-        let [id, address] = ["live-new-id", "live-new-address"].map(dom::value);
-        let learner = !dom::is_checked("live-new-voter");
-        if let Ok(id) = id.trim().parse() {
-            let id = NodeId(id);
-            let add = Operation::Add {
-                id,
-                address,
-                learner,
-            };
-            live::change(held, |live| live.planned = Some(add));
-        }
-    });
-    html! {
-        <>
-            <div class="row">{ for of_one }{ plan("live-backup", Operation::Backup) }</div>
-            <details><summary>{ words.get("live-add") }</summary>
-                <form class="goals" onsubmit={add}>
-                    <input id="live-new-id" data-testid="live-new-id" inputmode="numeric" required=true placeholder={words.get("live-new-id")} aria-label={words.get("live-new-id")} />
-                    <input id="live-new-address" data-testid="live-new-address" required=true placeholder="10.0.0.4:8080" aria-label={words.get("live-address")} />
-                    <label class="check"><input id="live-new-voter" data-testid="live-new-voter" type="checkbox" />{ words.get("live-new-voter") }</label>
-                    <div class="row"><button class="btn" data-testid="live-new">{ words.get("live-new") }</button></div>
-                </form>
-            </details>
-        </>
-    }
 }
 
 /// Opens the playground with as many voters and learners as the real cluster has, with its timeouts and a server's options.

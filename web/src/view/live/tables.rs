@@ -1,18 +1,17 @@
 //! The sessions of the real cluster, and which client watches what.
 
 use otterkeeper_api::top::Order;
-use otterkeeper_web_model::live::{Live, Operation, Side, UNKNOWN};
+use otterkeeper_web_model::live::{Live, Operation, Side, UNKNOWN, filter_parameter};
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
-use super::button;
-use super::credentials::credentials;
+use super::{as_of, button, login, operations};
 use crate::live;
 use crate::model_handle::PanelProps;
 use crate::view::widgets::field::Field;
 
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
-    let words = &model.words;
+    let (handle, words) = (&props.handle, &model.words);
     let watches = live.side == Side::Watches;
     let columns = if watches {
         ["live-path", "live-kind", "live-session", "live-address"]
@@ -68,6 +67,19 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     } else {
         "live-find-sessions"
     };
+    let state = match refused {
+        Some(why) => login::failure(handle, words, why),
+        None if filter_parameter(&live.filter, watches).is_none() => {
+            format!("{} {}", words.get("live-bad-filter"), words.get(key)).into()
+        }
+        None if last.is_none() => words.get("live-begins").into(),
+        None => as_of(words, live.listed_ms).into(),
+    };
+    let refresh = button(handle, "browser-refresh", "quiet", |handle| {
+        live::change(handle, |live| live.pages.clear());
+        live::look(handle);
+    });
+    let is_ending = |operation: &Operation| matches!(operation, Operation::EndSession(_));
     html! {
         <>
             { for (!watches).then(|| orders(props, model, live)) }
@@ -75,14 +87,13 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
                 <span class="field find"><Field name="live-filter" kind="search" label={words.get(key)} value={live.filter.clone()} enter={filter} /></span>
             }
             { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &args![members = missing.join(", ")]) }</p> } } }
-            { refused.map(|why| html! { <p class="quote bad">{ why.text(words) }</p> }).unwrap_or_default() }
-            { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
-            <div class="session-ending">{ for (!watches).then(|| ending(props, model, live)) }</div>
+            <div class="live-age"><p class={classes!(is_refused.then_some("zb-bad"))} data-testid="live-age">{ state }</p><>{ refresh }</></div>
+            <div class="session-ending">{ operations::results(handle, words, live, is_ending) }{ operations::question(handle, words, live) }</div>
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
-                <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
+                <table class={classes!("grid", watches.then_some("paths"))} data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
             </div>
             { if last.is_some() && is_empty && !is_refused { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
-            { for more }
+            <div>{ for more }</div>
         </>
     }
 }
@@ -110,48 +121,7 @@ fn end_button(props: &PanelProps, model: &Model, session: &str) -> Html {
         Operation::EndSession(session.to_owned()),
     );
     let onclick = Callback::from(move |_: MouseEvent| {
-        live::change(&handle, |live| live.planned = Some(operation.clone()));
+        live::change(&handle, |live| live.plan(operation.clone()));
     });
     html! { <div><button class="btn" data-testid={format!("live-end-{session}")} aria-label={label} {onclick}>{ model.words.get("live-end") }</button></div> }
-}
-
-/// The question before a session is ended, or the outcome.
-fn ending(props: &PanelProps, model: &Model, live: &Live) -> Html {
-    let (words, handle) = (&model.words, &props.handle);
-    match (&live.planned, &live.outcome) {
-        (Some(planned @ Operation::EndSession(id)), _) => {
-            let cancel = button(handle, "live-no", "", |handle| {
-                live::change(handle, |live| live.planned = None)
-            });
-            html! {
-                <div key={format!("{id}-{}", live.is_unlocked)}><Question>
-                    <p class="quote" role="status" data-testid="live-will">{ words.with(planned.key(), &args![session = id.clone()]) }</p>
-                    if live.is_unlocked {
-                        <div class="row">{ button(handle, "live-yes", "danger", live::operate) }{ cancel }</div>
-                    } else {
-                        { credentials(handle, words, html! {}) }
-                    }
-                </Question></div>
-            }
-        }
-        (_, Some(Ok(()))) => {
-            html! { <p class="quote" role="status" data-testid="live-outcome">{ words.get("live-ended") }</p> }
-        }
-        (_, Some(Err(why))) => html! {
-            <><p class="quote bad" role="status" data-testid="live-outcome">{ why.text(words) }</p>{ credentials(handle, words, html! {}) }</>
-        },
-        _ => html! {},
-    }
-}
-
-/// Takes the focus when it appears, because the row that it is about may be far below.
-#[component]
-fn Question(props: &html::ChildrenProps) -> Html {
-    let node = use_node_ref();
-    use_effect_with(node.clone(), |node| {
-        if let Some(element) = node.cast::<web_sys::HtmlElement>() {
-            let _ = element.focus();
-        }
-    });
-    html! { <div ref={node} tabindex="-1">{ props.children.clone() }</div> }
 }

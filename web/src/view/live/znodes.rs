@@ -6,10 +6,8 @@ mod dialogs;
 mod tree;
 mod value;
 
-use otterkeeper_sim::request::Error;
-use otterkeeper_web_model::command::error_name;
 use otterkeeper_web_model::i18n::{Word, Words};
-use otterkeeper_web_model::live::{Ask, BROWSER, Dialog, Live, Znodes};
+use otterkeeper_web_model::live::{Ask, BROWSER, Live, Znodes};
 use yew::prelude::*;
 
 use crate::live;
@@ -38,10 +36,18 @@ pub(super) fn browser(props: &PanelProps, words: &Words, live: &Live) -> Html {
         Some(BROWSER) => "tree",
         _ => "znode",
     };
+    let outage = znodes.outage.as_ref().filter(|_| live.silence.is_none());
+    let outage = outage.map(|(since, cause)| {
+        let cause = cause
+            .clone()
+            .unwrap_or_else(|| words.get("browser-no-leader"));
+        words.with("browser-outage", &args![time = super::clock(*since), cause])
+    });
     html! {
-        <main key="browser" class="zb" data-pane={pane} data-testid="browser">
+        <><p class="live-outage" role="status" data-testid="live-outage">{ for outage }</p>
+        <main class="zb" data-pane={pane} data-stale={znodes.outage.is_some().then_some("")} data-testid="browser">
             { tree::side(page) }{ value::pane(page) }{ details::side(page) }{ dialogs::open(page) }
-        </main>
+        </main></>
     }
 }
 
@@ -59,14 +65,15 @@ impl Page<'_> {
     }
 
     fn sign_in(self) -> Callback<MouseEvent> {
-        self.on(|znodes| znodes.open(Some(Dialog::SignIn)))
+        self.handle.listener(|handle, _| live::open_form(handle))
     }
 
     /// A listener for a change, which first has the visitor allow changes.
     fn unlocked(self, then: Callback<MouseEvent>) -> Callback<MouseEvent> {
-        match self.live.is_unlocked {
-            true => then,
-            false => self.sign_in(),
+        if self.live.login.is_unlocked {
+            then
+        } else {
+            self.sign_in()
         }
     }
 
@@ -87,26 +94,12 @@ impl Page<'_> {
 
     /// How the last action went.
     fn outcome(self) -> Html {
-        let (text, class) = match self.znodes.outcome {
+        let (text, class) = match &self.znodes.outcome {
+            _ if self.znodes.is_busy => (self.words.get("live-running"), None),
             None => (String::new(), None),
             Some(Ok(key)) => (self.words.get(key), None),
-            Some(Err(error)) => (self.refusal(error), Some("zb-bad")),
+            Some(Err(why)) => (why.text(self.words), Some("zb-bad")),
         };
         html! { <p class={classes!("zb-outcome", class)} role="status" data-testid="live-outcome">{ text }</p> }
-    }
-
-    fn refusal(self, error: Error) -> String {
-        let key = match error {
-            Error::NoAuth => "browser-no-auth",
-            Error::BadVersion => "browser-bad-version",
-            Error::NoNode => "browser-no-node",
-            Error::NodeExists => "browser-node-exists",
-            Error::NotEmpty => "browser-not-empty",
-            Error::InvalidAcl => "browser-invalid-acl",
-            Error::QuotaExceeded => "browser-over-quota",
-            Error::OutcomeUnknown => "browser-unknown",
-            _ => "browser-refused",
-        };
-        self.words.with(key, &args![error = error_name(error)])
     }
 }

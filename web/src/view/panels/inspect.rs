@@ -50,8 +50,8 @@ fn node(props: &PanelProps, model: &Model, id: NodeId) -> Html {
         let on_disk = disk.map(|disk| ("fact-disk", disk_text(words, &disk)));
         return html! {
             <>
-                { title(words, id, disk.map_or(0, |disk| disk.vote.term.0), &words.get("role-down")) }
-                <p class="quote">{ words.get("down-hint") }</p>
+                { title(words, id, disk.map_or(0, |disk| disk.vote.term.0), &words.get(model.role_key(id))) }
+                <p class="quote">{ words.get(if cluster.is_unknown(id) { "unknown-hint" } else { "down-hint" }) }</p>
                 { facts(words, on_disk.into_iter().collect()) }
             </>
         };

@@ -8,7 +8,7 @@ use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
-use crate::view::stage::form;
+use crate::view::stage::form_of;
 use crate::view::widgets::term::term_class;
 
 #[derive(Clone, PartialEq, Properties)]
@@ -36,8 +36,7 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
         .any(|row| row.edge.is_some())
         .then(|| html! { <span class="edge-key">{ words.get("logs-edge") }</span> });
     let rows = table.rows.into_iter().map(|row| {
-        let (id, member) = (row.node, model.cluster().member(row.node));
-        let form = member.map_or("down", |member| form(member.role));
+        let (id, form) = (row.node, form_of(model.cluster(), row.node));
         let row = RowProps {
             handle: props.handle.clone(),
             row,

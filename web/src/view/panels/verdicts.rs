@@ -101,13 +101,18 @@ pub(crate) fn majority(
     let all = ids.len() as u64;
     let need = all / 2 + 1;
     let spare = tolerance.map_or(up.saturating_sub(need), |count| count as u64);
-    let numbers = args![up, all, need, spare];
-    let key = if up < need { "quorum-lost" } else { "quorum" };
+    let unknown = ids.iter().filter(|id| cluster.is_unknown(**id)).count() as u64;
+    let numbers = args![up, all, need, spare, unknown];
+    let key = match (unknown, up < need) {
+        (1.., _) => "quorum-unknown",
+        (0, true) => "quorum-lost",
+        (0, false) => "quorum",
+    };
     let dots = ids
         .iter()
         .map(|id| html! { <i key={id.0} class={together.contains(id).then_some("up")}></i> });
     html! {
-        <span class={classes!("quorum", (up < need).then_some("lost"))} data-testid="quorum">
+        <span class={classes!("quorum", (key == "quorum-lost").then_some("lost"))} data-testid="quorum">
             <span class="dots" aria-hidden="true">{ for dots }</span>
             { words.with(key, &numbers) }
         </span>

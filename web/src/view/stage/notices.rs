@@ -75,7 +75,9 @@ fn recorded_line(model: &Model) -> Option<Html> {
     let date = date.split('.').next().unwrap_or_default();
     let count = Word::Count(*members as u64);
     let what = (model.words).with("recorded", &args![date, n = count]);
-    Some(html! { <p class="hint" data-testid="recorded"><span>{ what }</span></p> })
+    Some(
+        html! { <p class="hint" data-testid="recorded"><span>{ what }{ " " }{ model.words.get("stage-legend") }</span></p> },
+    )
 }
 
 /// The field for a note that goes with the link, and the button for the embedding code.

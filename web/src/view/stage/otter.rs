@@ -2,7 +2,7 @@
 //! properties, so that it is drawn again only when one of them changes. The frame loop moves its timer arc.
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::cluster_view::MemberView;
+use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::derived::values::{VALUES, value};
 use otterkeeper_web_model::i18n::{Lang, Words};
@@ -39,6 +39,8 @@ pub(super) struct OtterProps {
     commit: u64,
     applied: u64,
     held: Option<String>,
+    /// Whether that is its commit index, and not a value.
+    holds_index: bool,
     /// Whether all panels are open, where an otter also shows that it has no value.
     is_detailed: bool,
     tally: Option<Tally>,
@@ -63,6 +65,10 @@ pub(super) struct OtterProps {
 }
 
 impl OtterProps {
+    fn is_running(&self) -> bool {
+        !matches!(self.form, "down" | "unknown")
+    }
+
     pub(super) fn of(
         handle: &ModelHandle,
         model: &Model,
@@ -100,7 +106,7 @@ impl OtterProps {
             handle: handle.clone(),
             id,
             spot,
-            form: member.map_or("down", |member| form(member.role)),
+            form: form_of(cluster, id),
             role: model.role_key(id),
             is_frozen: member.is_some() && cluster.is_paused(id),
             is_outdated: model.is_old_leader(id),
@@ -112,6 +118,7 @@ impl OtterProps {
                 true => member.map(|member| format!("#{}", member.commit)),
                 false => model.held_by(id),
             },
+            holds_index: is_watched,
             is_detailed: model.ui.more,
             tally: model.tally(id, winner),
             disk: busy.map(|disk| disk.frozen),
@@ -139,6 +146,15 @@ pub(crate) fn form(role: Role) -> &'static str {
     role_name(role).trim_start_matches("role-")
 }
 
+/// The same for any node: `down` if it does not run, and `unknown` if nothing tells.
+pub(crate) fn form_of(cluster: &dyn ClusterView, id: NodeId) -> &'static str {
+    match cluster.member(id) {
+        Some(member) => form(member.role),
+        None if cluster.is_unknown(id) => "unknown",
+        None => "down",
+    }
+}
+
 /// The class that gives a node its colour.
 pub(super) fn hue(member: Option<MemberView>) -> String {
     member.map_or_else(|| "dead".into(), |it| term_class(it.term.0))
@@ -150,7 +166,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
     let (words, id) = (&model.words, otter.id);
     let class = classes!(
         "node",
-        if otter.form == "down" {
+        if !otter.is_running() {
             "dead".into()
         } else {
             term_class(otter.term)
@@ -238,10 +254,12 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
     let held = held
         .map(|held| html! { <>{ plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }</> });
     let role = otter.role;
-    let state = (otter.form != "down").then(|| match otter.is_small || !otter.has_tag {
-        true => format!("t{}", otter.term),
-        false => words.with("term", &args![term = otter.term]),
-    });
+    let state = otter
+        .is_running()
+        .then(|| match otter.is_small || !otter.has_tag {
+            true => format!("t{}", otter.term),
+            false => words.with("term", &args![term = otter.term]),
+        });
     // Most otters are followers, so that word is the one to go.
     let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
     let tag = if otter.has_tag {
@@ -298,7 +316,8 @@ fn restart(words: &Words, otter: &OtterProps, spot: Point) -> Html {
 
 fn name(words: &Words, otter: &OtterProps) -> String {
     let key = match (otter.form, &otter.held) {
-        ("down", _) => "stage-node-down",
+        ("down" | "unknown", _) => "stage-node-down",
+        (_, Some(_)) if otter.holds_index => "stage-node-committed",
         (_, Some(_)) => "stage-node-holds",
         (_, None) => "stage-node",
     };

@@ -78,3 +78,33 @@ fn readers_yield_to_writers_alone() {
     assert_eq!(number(reader, Kind::Write.yields_to()), Some(1));
     assert_eq!(number(reader, Kind::Exclusive.yields_to()), Some(1));
 }
+
+#[test]
+fn contenders_are_listed_in_order_with_their_holders() {
+    let listed = |names: &[&str]| {
+        let names = Vec::from_iter(names.iter().map(|name| String::from(*name)));
+        let marked = contenders(&names).into_iter().map(|name| {
+            format!(
+                "{}{}",
+                &name[..1],
+                if holds(&names, name) { "*" } else { "" }
+            )
+        });
+        Vec::from_iter(marked).join(" ")
+    };
+    let wrapped = ["a__lock__-2147483648", "b__lock__2147483647", "config"];
+    assert_eq!(listed(&wrapped), "b* a");
+    let shared = [
+        "a__rlock__0000000004",
+        "b-lock-0000000003",
+        "c__rlock__0000000002",
+        "d__rlock__0000000001",
+    ];
+    assert_eq!(listed(&shared), "d* c* b a");
+    let limited = ["a", "b", "c"].iter().zip(1..);
+    let limited = Vec::from_iter(limited.map(|(id, n)| format!("{id}__limit2__lock__{n:010}")));
+    assert_eq!(
+        listed(&Vec::from_iter(limited.iter().map(String::as_str))),
+        "a* b* c"
+    );
+}

@@ -102,8 +102,11 @@ impl Server {
     ) -> Vec<SubtreeEvent> {
         let (mut subtree, mut out) = (Subtree::new("/t"), Out::default());
         start(&mut subtree, &mut out);
+        let mut asked = 0;
         while !out.requests.is_empty() {
             self.round_trips += 1;
+            let first = asked;
+            asked += out.requests.len();
             let results =
                 Vec::from_iter(out.requests.drain(..).map(|request| self.answer(request)));
             for (id, result) in results.into_iter().enumerate().rev() {
@@ -111,7 +114,7 @@ impl Server {
                     zxid: Index(0),
                     result,
                 });
-                subtree.answered(id as u64, &outcome, &mut out);
+                subtree.answered((first + id) as u64, &outcome, &mut out);
             }
         }
         assert_eq!(subtree.status(), RecipeStatus::Idle);

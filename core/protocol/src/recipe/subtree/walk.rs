@@ -6,7 +6,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
-use super::round::Round;
 use crate::client::Outcome;
 use crate::recipe::requests::{Answer, answer, join};
 use crate::recipe::steps::Out;
@@ -58,7 +57,10 @@ pub(super) struct Walker {
     znodes: Vec<(Option<Found>, Vec<usize>)>,
     /// The parents that are yet to be listed, each with the last name of its previous page.
     ahead: VecDeque<(usize, String)>,
-    round: Round<usize>,
+    /// The parent of each listing from the oldest open one on, or `None` once it is answered.
+    asked: VecDeque<Option<usize>>,
+    /// The ID of that oldest listing. The first one is alone, so its outcome tells its ID.
+    oldest: Option<u64>,
 }
 
 impl Walker {
@@ -73,14 +75,15 @@ impl Walker {
             walk,
             znodes: [(Some(root), Vec::new())].into(),
             ahead: [(0, String::new())].into(),
-            round: Round::new(),
+            asked: VecDeque::new(),
+            oldest: None,
         };
         walker.ask(out);
         walker
     }
 
     fn ask<E>(&mut self, out: &mut Out<E>) {
-        while self.round.len() < LISTINGS
+        while self.asked.len() < LISTINGS
             && let Some((index, after)) = self.ahead.pop_front()
             && let Some(parent) = &self.znodes[index].0
         {
@@ -97,7 +100,8 @@ impl Walker {
                 // A session never sees an older state, so only the first read needs this.
                 latest: mem::take(&mut self.walk.latest),
             };
-            self.round.ask(index, Request::List(list), out);
+            self.asked.push_back(Some(index));
+            out.ask(Request::List(list));
         }
     }
 
@@ -109,13 +113,21 @@ impl Walker {
         outcome: &Outcome,
         out: &mut Out<E>,
     ) -> Option<Walked> {
-        for (index, outcome) in self.round.answered(id, outcome)? {
-            if let Err(failure) = self.listed(index, &outcome) {
-                return Some(Err(failure));
-            }
+        let oldest = self.oldest.get_or_insert(id);
+        // A throttled request is repeated, and then answered after later ones.
+        let position = usize::try_from(id.checked_sub(*oldest)?).ok()?;
+        let index = self.asked.get_mut(position)?.take()?;
+        while self.asked.pop_front_if(|parent| parent.is_none()).is_some() {
+            *oldest += 1;
         }
-        self.ask(out);
-        (self.round.len() == 0).then(|| Ok(self.in_order()))
+        if let Err(failure) = self.listed(index, outcome) {
+            return Some(Err(failure));
+        }
+        // The server works on one half while the client reads the replies to the other.
+        if self.asked.len() <= LISTINGS / 2 {
+            self.ask(out);
+        }
+        self.asked.is_empty().then(|| Ok(self.in_order()))
     }
 
     fn listed(&mut self, index: usize, outcome: &Outcome) -> Result<(), (Error, String)> {

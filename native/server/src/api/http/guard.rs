@@ -179,7 +179,7 @@ async fn check_origin(
 }
 
 /// Applies `local-clients-only`. Credentials that ZooKeeper's client port takes, such as a super user's, make no exception.
-async fn check_reach(
+pub(super) async fn check_reach(
     reach: Reach,
     site: &SiteHandle,
     arrival: &Arrival,
@@ -432,7 +432,7 @@ fn users(site: &SiteHandle, arrival: &Arrival, headers: &HeaderMap) -> Vec<Strin
 }
 
 /// Whether a request has the token of the administrators.
-fn has_token(security: &Security, headers: &HeaderMap) -> bool {
+pub(super) fn has_token(security: &Security, headers: &HeaderMap) -> bool {
     headers.get_all(header::AUTHORIZATION).iter().any(|value| {
         let given = value.to_str().ok().and_then(|value| value.split_once(' '));
         given.is_some_and(|(scheme, token)| {

@@ -3,6 +3,7 @@
 pub(super) mod backup;
 pub(super) mod clients;
 pub(super) mod cluster;
+pub(super) mod doctor;
 pub(super) mod export;
 pub(super) mod figures;
 pub(super) mod leader;
@@ -46,12 +47,14 @@ pub(super) fn router() -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 23] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 25] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
         ("/api/v1/status", get(status::show)),
         ("/api/v1/cluster", get(cluster::show)),
+        ("/api/v1/doctor", get(doctor::show)),
+        ("/api/v1/whoami", get(status::whoami)),
         ("/api/v1/figures", get(figures::show)),
         ("/api/v1/sessions", get(clients::sessions)),
         ("/api/v1/sessions/{id}", delete(clients::end_session)),

@@ -6,14 +6,12 @@ use std::process::ExitCode;
 use otterkeeper_api::members::Members;
 use otterkeeper_api::status::Status;
 use otterkeeper_node::internal::is_outcome_unknown;
+use otterkeeper_server::diagnosis::answers::{Answer, Answers, reachable, several_clusters};
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
-use super::survey::{
-    Answer, Answers, error_text, leader_of, may_have_leader_soon, no_leader, reachable,
-    several_clusters, status_of, survey,
-};
+use super::survey::{error_text, leader_of, may_have_leader_soon, no_leader, status_of, survey};
 use crate::cli::console::failure::{UNKNOWN, UNREACHABLE};
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::{NoReply, send_json};

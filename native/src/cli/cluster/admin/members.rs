@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use otterkeeper_api::members::{Applicant, NewMember};
 use otterkeeper_api::names::MemberRole;
 use otterkeeper_api::status::Warning;
+use otterkeeper_server::diagnosis::answers::statuses;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -13,7 +14,6 @@ use super::leader::{Leader, at_leader};
 use super::operator::{Failed, Operator};
 use super::outcome::Goal;
 use super::pending;
-use super::survey::statuses;
 use crate::cli::console::print::errln;
 
 /// An empty server greets the members twice a second, so those that run have been noticed after this time.

@@ -6,6 +6,7 @@ use indicatif::{HumanBytes, HumanDuration};
 use otterkeeper_api::members::{Member, Members, PendingChange, STILL_PENDING, still_pending};
 use otterkeeper_api::names::MemberRole;
 use otterkeeper_node::internal::is_outcome_unknown;
+use otterkeeper_server::diagnosis::verdict::outlook;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::leader::Leader;
@@ -104,30 +105,6 @@ pub(super) async fn resume(leader: &Leader<'_>, id: u64) -> Option<Result<(), Fa
             .find(|it| it.id == id && it.role == Some(MemberRole::Voter) && !is_new)?,
     );
     Some(watch.follow().await)
-}
-
-/// What will happen to a member, and what that waits for.
-pub(super) fn outlook(change: &PendingChange) -> String {
-    let (what, condition) = match change.role {
-        Some(role) => (format!("becomes a {role}"), "it has caught up"),
-        None => (
-            "is removed".into(),
-            "the members that are joining have caught up",
-        ),
-    };
-    if change.unreachable.is_empty() {
-        return format!("{what} once {condition}");
-    }
-    let down = Vec::from_iter(change.unreachable.iter().map(u64::to_string)).join(" and member ");
-    // Starting the voter is not enough if the learner is stuck too.
-    let also = if change.role.is_some() {
-        "it has caught up and "
-    } else {
-        ""
-    };
-    format!(
-        "{what} once {also}the new voters have a majority, but the leader cannot reach member {down}"
-    )
 }
 
 impl<'a> Watch<'a> {

@@ -28,7 +28,7 @@ pub(super) fn end(End { operator, session }: &End) -> anyhow::Result<ExitCode> {
         )
         .await?;
         Ok(format!(
-            "session {session} is disconnected, and expires when its timeout has passed"
+            "session {session:#x} is disconnected, and expires when its timeout has passed"
         ))
     })
 }
@@ -69,7 +69,7 @@ fn table(all: &Sessions) -> String {
     ]);
     for it in &all.sessions {
         table.add_row([
-            it.id.0.to_string(),
+            format!("{:#x}", it.id.0),
             it.address.as_deref().unwrap_or("-").to_owned(),
             cell(it.member),
             format!("{} ms", it.timeout_ms),

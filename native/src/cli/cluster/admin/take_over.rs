@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use otterkeeper_api::take_over::{Switch, TakeOver};
+use otterkeeper_server::diagnosis::answers::{reachable, several_clusters};
 use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
-use super::survey::{error_text, no_leader, reachable, several_clusters, survey};
+use super::survey::{error_text, no_leader, survey};
 use crate::cli::args::time_spans;
 use crate::cli::console::failure::{UNKNOWN, UNREACHABLE};
 use crate::cli::console::print::errln;

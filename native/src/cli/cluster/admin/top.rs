@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
-use indicatif::DecimalBytes;
-use otterkeeper_api::top::{BusyClient, LONGEST_TOP, Order, Rates, Top};
+use otterkeeper_api::top::{LONGEST_TOP, Order, Rates, Top};
+use otterkeeper_server::diagnosis::clients::{bytes, identities};
 use otterkeeper_server::os::quoting::inline;
 
 use super::operator::{Failed, Operator, ask_json};
@@ -67,7 +67,7 @@ fn tables(top: &Top) -> String {
         let cells = vec![
             client
                 .session
-                .map_or("-".into(), |session| session.to_string()),
+                .map_or("-".into(), |session| format!("{:#x}", session.0)),
             client.address.clone(),
             identities(client).unwrap_or_else(|| "-".into()),
             client.member.to_string(),
@@ -103,13 +103,4 @@ fn table(heads: &[&str], rows: impl Iterator<Item = (Vec<String>, Rates)>) -> St
         table.add_row(cells);
     }
     table.trim_fmt()
-}
-
-pub(in crate::cli::cluster) fn bytes(load: Rates) -> DecimalBytes {
-    DecimalBytes(load.bytes_per_second as u64)
-}
-
-/// A client's logins, if it has any.
-pub(in crate::cli::cluster) fn identities(client: &BusyClient) -> Option<String> {
-    (!client.identities.is_empty()).then(|| inline(&client.identities.join(", ")))
 }

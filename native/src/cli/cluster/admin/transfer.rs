@@ -5,11 +5,11 @@ use core::time::Duration;
 use std::process::ExitCode;
 
 use otterkeeper_api::members::NextLeader;
+use otterkeeper_server::diagnosis::answers::{Answers, statuses};
 use serde_json::json;
 
 use super::leader::at_leader;
 use super::operator::Operator;
-use super::survey::{Answers, statuses};
 use crate::cli::console::print::errln;
 
 const ROUTE: &str = "/api/v1/leader";

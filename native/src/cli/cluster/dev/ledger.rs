@@ -52,6 +52,7 @@ struct Fault {
     /// Unknown if there was a time before the recovery in which nobody tried to write.
     gap: Option<Duration>,
     has_recovered: bool,
+    is_repaired: bool,
     /// The epoch of the last read-back, and how many writes it missed.
     read_back: Option<(u64, usize)>,
 }
@@ -171,6 +172,7 @@ impl Ledger {
             last_write: self.issued,
             gap: Some(Duration::ZERO),
             has_recovered: false,
+            is_repaired: false,
             read_back: None,
         });
     }
@@ -178,13 +180,18 @@ impl Ledger {
     /// A repair could lose writes too, so they are read back again.
     pub(super) const fn note_repair(&mut self) {
         self.epoch += 1;
+        if let Some(fault) = &mut self.fault {
+            fault.is_repaired = true;
+        }
     }
 
     /// The read-back that is due, if any.
     pub(super) fn audit(&self) -> Option<Audit> {
         let fault = self.fault.as_ref()?;
         let is_done = matches!(fault.read_back, Some((epoch, _)) if epoch == self.epoch);
-        (fault.has_recovered && !is_done).then_some(Audit {
+        // Without counting, no write may come to show that the cluster has recovered.
+        let is_over = fault.has_recovered || fault.is_repaired && !self.counting;
+        (is_over && !is_done).then_some(Audit {
             epoch: self.epoch,
             confirmed: self.confirmed.len(),
         })
@@ -219,7 +226,8 @@ impl Ledger {
         };
         let fault = self.fault.as_ref();
         let lost = fault.and_then(|fault| Some(fault.read_back?.1));
-        let gap_ms = lost.and(fault).and_then(|fault| fault.gap).map(millis);
+        let recovered = lost.and(fault).filter(|fault| fault.has_recovered);
+        let gap_ms = recovered.and_then(|fault| fault.gap).map(millis);
         api::Demo {
             counting: self.counting,
             path: self.path.clone(),
@@ -321,6 +329,19 @@ mod tests {
         ledger.finish(2, Confirmed, at(9_005));
         ledger.finish_audit(&ledger.audit().unwrap(), &[2].into());
         assert_eq!(verdict(&ledger, at(9_100)), (Some(0), None));
+    }
+
+    #[test]
+    fn a_stopped_demo_is_read_back_after_a_repair() {
+        let (mut ledger, at) = counting();
+        ledger.count(A, at(0));
+        ledger.finish(1, Confirmed, at(10));
+        ledger.stop(at(20));
+        ledger.note_fault();
+        assert!(ledger.audit().is_none());
+        ledger.note_repair();
+        ledger.finish_audit(&ledger.audit().unwrap(), &[1].into());
+        assert_eq!(verdict(&ledger, at(100)), (Some(0), None));
     }
 
     #[test]

@@ -161,7 +161,7 @@ async fn expire(own: Own, body: Bytes) -> Result<Response, Refusal> {
         StatusCode::NO_CONTENT => Ok(own.reply().into_response()),
         // To the command line, 404 means that this is no supervisor.
         StatusCode::NOT_FOUND => Err(Refusal::conflict(format!(
-            "there is no session {}",
+            "there is no session {:#x}",
             session.0
         ))),
         _ => Ok(response),

@@ -3,8 +3,7 @@
 use bytes::Bytes;
 use otterkeeper_sim::request::{Read, ReadKind, Request};
 use otterkeeper_sim::service::path;
-
-use super::quota::Part;
+use otterkeeper_sim::service::quota::lookup::Lookup;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Purpose {
@@ -20,8 +19,6 @@ pub enum Purpose {
     Save(String, Bytes),
     /// A change from a dialog.
     Change,
-    /// The proof of a user.
-    Login,
     Nothing,
 }
 
@@ -31,7 +28,12 @@ pub enum Detail {
     Acl,
     /// The znode's kind and last change, or the state of its owner.
     Explain,
-    Quota(Part),
+    /// The ACL again. Its changes fire no watch.
+    AclAgain,
+    /// The children, which may be the contenders for a lock.
+    Children,
+    /// The next step of this search for quotas.
+    Quota(Lookup),
 }
 
 /// A request to the server, and what it is for.

@@ -1,14 +1,15 @@
 //! The dialogs of the znode browser: what is typed into each, and the requests that confirm it.
 
 use otterkeeper_sim::request::{Acl, CreateMode, Op, Request};
-use otterkeeper_sim::service::path;
+use otterkeeper_sim::service::path::{self, InvalidPath};
+use otterkeeper_sim::service::quota::Limits;
+use otterkeeper_sim::service::quota::lookup::{Quota, change};
 
 use super::chosen::Chosen;
 use super::deletion::Deletion;
 use crate::command;
 
 pub enum Dialog {
-    SignIn,
     Create {
         path: String,
         mode: CreateMode,
@@ -42,15 +43,26 @@ impl Dialog {
     }
 
     pub fn quota(chosen: &Chosen) -> Self {
-        let (count, bytes) = chosen.quota.limits().hard;
+        let (count, bytes) = own_quota(chosen).map_or((None, None), |quota| quota.limits.hard);
         let text = |limit: Option<i64>| limit.map(|most| most.to_string()).unwrap_or_default();
         Self::Quota([count, bytes].map(text))
+    }
+
+    /// What is wrong with the path of a new znode, if anything.
+    pub(super) fn invalid_path(&self) -> Option<InvalidPath> {
+        match self {
+            Self::Create { path, mode } if mode.is_sequential() => {
+                path::check(&format!("{path}0")).err()
+            }
+            Self::Create { path, .. } if path == "/" => Some(InvalidPath::EndsWithSlash),
+            Self::Create { path, .. } => path::check(path).err(),
+            _ => None,
+        }
     }
 
     /// The requests that carry it out, of which only the last one must succeed; `None` while the input is incomplete.
     pub(super) fn requests(&self, chosen: &Chosen) -> Option<Vec<Request>> {
         let op = match self {
-            Self::SignIn => return None,
             Self::Delete(deletion) => return Some(vec![deletion.request()?]),
             Self::Quota(typed) => {
                 let limit = |text: &String| match text.trim() {
@@ -58,7 +70,7 @@ impl Dialog {
                     text => text.parse().ok().filter(|most| 0 <= *most).map(Some),
                 };
                 let [count, bytes] = typed.each_ref().map(limit);
-                return Some(chosen.quota.set(&chosen.path, count?, bytes?));
+                return Some(set_quota(chosen, (count?, bytes?)));
             }
             Self::Create { path, mode } => command::create(path.clone(), "", *mode).inheriting(),
             Self::Acl { entries, version } => {
@@ -76,6 +88,24 @@ impl Dialog {
         };
         Some(vec![Request::Write(op)])
     }
+}
+
+fn own_quota(chosen: &Chosen) -> Option<&Quota> {
+    chosen.lookup()?.own()
+}
+
+/// The requests that replace the hard limits, and keep the soft ones.
+fn set_quota(chosen: &Chosen, hard: (Option<i64>, Option<i64>)) -> Vec<Request> {
+    let old = own_quota(chosen);
+    let soft = old.map_or((None, None), |quota| quota.limits.soft);
+    if old.is_none() && hard == (None, None) {
+        return vec![Request::Ping];
+    }
+    let version = old.map(|quota| quota.version);
+    let (parents, ops) = change(&chosen.path, version, &Limits { soft, hard });
+    let create = |path| command::create(path, "", CreateMode::Persistent).inheriting();
+    let parents = parents.into_iter().map(|path| Request::Write(create(path)));
+    parents.chain([Request::Multi(ops)]).collect()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
 
 use super::narration::Narration;
+use crate::live::Member;
 use crate::state::{Model, together};
 use crate::wording;
 
@@ -47,8 +48,13 @@ impl Model {
 
     /// The key of the word for what a node is now.
     pub fn role_key(&self, id: NodeId) -> &'static str {
+        let live = self.live.as_ref().filter(|live| live.shown);
+        let configured = live.and_then(|live| live.cluster.get(id));
         match self.cluster().member(id).map(|it| it.role) {
+            None if self.cluster().is_unknown(id) => "role-unknown",
+            None if live.is_some() => "live-silent",
             None => "role-down",
+            Some(_) if configured.is_some_and(Member::is_learner) => "live-learner",
             Some(_) if self.cluster().is_paused(id) => "role-paused",
             Some(_) if self.is_old_leader(id) => "role-old-leader",
             Some(Role::PreCandidate) if self.is_simulated() && !self.shows_pre_vote() => {

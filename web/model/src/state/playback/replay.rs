@@ -33,6 +33,7 @@ impl Model {
         };
         run.schedule(shared.interventions(run.start()));
         self.reset(run);
+        self.leave_real_nodes();
         self.playback.start();
         self.playback.hold();
         // A file does not name its stage.

@@ -78,9 +78,7 @@ impl Model {
         };
         self.reset(Run::of_recording(recording));
         self.recorded = Some(recorded);
-        if let Some(live) = &mut self.live {
-            live.shown = false;
-        }
+        self.leave_real_nodes();
         self.playback.playing = false;
         self.after_change();
         Ok(())

@@ -1,13 +1,17 @@
 //! The browser's right side: the chosen znode's Stat, owner, watchers, ACL and quota.
 
 use otterkeeper_api::clients::Watch;
-use otterkeeper_sim::base::id::Index;
+use otterkeeper_sim::base::id::{Index, SessionId};
 use otterkeeper_sim::request::{Acl, Error, Identity, SessionStatus, Stat};
+use otterkeeper_sim::service::quota::lookup::Quota;
 use otterkeeper_sim::service::{acl, path};
-use otterkeeper_web_model::live::{Dialog, Znodes};
+use otterkeeper_web_model::live::{ApiError, Contender, Dialog, Refusal, Side, Znodes, address};
 use yew::prelude::*;
 
 use super::Page;
+use crate::browser::address::CLUSTER;
+use crate::live;
+use crate::view::live::as_of;
 use crate::view::widgets::icon::{self, icon};
 
 const PROMPT: &str = "M3.5 4.5 7 8l-3.5 3.5M9 11.5h3.5";
@@ -29,9 +33,10 @@ pub(super) fn side(page: Page) -> Html {
     let is_ephemeral = |stat: &Stat| stat.ephemeral_owner.0 != 0;
     let exists = stat.is_some() || chosen.error == Some(Error::NoAuth);
     let parts = [
-        stat.map(|stat| self::stat(page, &stat)),
+        (chosen.has_too_many || chosen.contender_count > 0).then(|| contenders(page)),
         stat.filter(is_ephemeral)
             .map(|stat| owner(page, stat.ephemeral_owner.0)),
+        stat.map(|stat| self::stat(page, &stat)),
         // A znode that does not exist can be watched too.
         (page.znodes.watchers.path == chosen.path).then(|| watchers(page)),
         exists.then(|| access(page)),
@@ -97,12 +102,51 @@ fn age(page: Page, ms: u64) -> String {
     let now = page.live.cluster.at_ms;
     let minutes = (now.saturating_sub(ms) / 60_000) as usize;
     match minutes {
-        _ if now == 0 || page.live.is_lost => String::new(),
+        _ if now == 0 || page.live.silence.is_some() => String::new(),
         0 => page.words.get("browser-just-now"),
         1..60 => page.count("browser-minutes-ago", minutes),
         60..1_440 => page.count("browser-hours-ago", minutes / 60),
         _ => page.count("browser-days-ago", minutes / 1_440),
     }
+}
+
+/// A link to a session in the list of sessions, which has its address and can end it.
+fn session_link(page: Page, session: SessionId) -> Html {
+    let id = format!("{session:#x}");
+    let filter = id.clone();
+    let onclick = page
+        .handle
+        .listener(move |handle, _: MouseEvent| live::show(handle, Side::Sessions, &filter));
+    html! { <a class="zb-link" href={CLUSTER} data-testid="browser-session" {onclick}>{ id }</a> }
+}
+
+fn contenders(page: Page) -> Html {
+    let (words, chosen) = (page.words, &page.znodes.chosen);
+    let row = |Contender {
+                   name,
+                   session,
+                   holds,
+               }: &Contender| {
+        let href = address(&format!("{}{name}", path::prefix(&chosen.path)));
+        let number = name
+            .rsplit(['_', '-'])
+            .next()
+            .unwrap_or_default()
+            .to_owned();
+        let state = words.get(if *holds {
+            "browser-holds"
+        } else {
+            "browser-waits"
+        });
+        html! { <div class="zb-entry" data-testid="browser-contender"><a {href}><code>{ number }</code></a><span class={holds.then_some("zb-chip")}>{ state }</span><code>{ session_link(page, *session) }</code></div> }
+    };
+    let note = match chosen.contender_count - chosen.contenders.len() {
+        _ if chosen.has_too_many => words.get("browser-contenders-many"),
+        0 => String::new(),
+        more => page.count("browser-watchers-more", more),
+    };
+    let body = html! { <>{ for chosen.contenders.iter().map(row) }<small>{ note }</small></> };
+    section(page, "browser-contenders", None, body)
 }
 
 fn owner(page: Page, session: u64) -> Html {
@@ -124,7 +168,7 @@ fn owner(page: Page, session: u64) -> Html {
     let body = html! {
         <>
             <div class="zb-client"><span class="zb-owner">{ icon(PROMPT) }</span>
-                <div><code><b>{ format!("{session:#x}") }</b>{ " " }{ for address.map(|(_, address)| address.clone()) }</code><small>{ served }</small></div>
+                <div><code>{ session_link(page, SessionId(session)) }{ " " }{ for address.map(|(_, address)| address.clone()) }</code><small>{ served }</small></div>
             </div>
             <small>{ words.get("browser-owner-ends") }</small>
         </>
@@ -144,7 +188,7 @@ fn watchers(page: Page) -> Html {
             _ => "browser-watch-persistent",
         };
         let kind = words.with(kind, &args![path = watch.path.as_str()]);
-        html! { <div class="zb-client"><span class="zb-watcher">{ icon(icon::BELL) }</span><div><code>{ format!("{:#x} {}", watch.session.0, watch.address) }</code><small>{ kind }</small></div></div> }
+        html! { <div class="zb-client"><span class="zb-watcher">{ icon(icon::BELL) }</span><div><code>{ session_link(page, SessionId(watch.session.0)) }{ " " }{ watch.address.clone() }</code><small>{ kind }</small></div></div> }
     };
     let note = match &known.refusal {
         Some(why) => why.text(words),
@@ -154,15 +198,17 @@ fn watchers(page: Page) -> Html {
         None => String::new(),
     };
     let action = match known.refusal {
-        Some(_) => page.button("browser-enter-token", "zb-link", None, page.sign_in()),
-        None => page.button(
+        Some(ApiError::AdminsOnly) => {
+            page.button("browser-enter-token", "zb-link", None, page.sign_in())
+        }
+        _ => page.button(
             "browser-refresh",
             "zb-link",
             None,
             page.on(Znodes::renew_watchers),
         ),
     };
-    let body = html! { <>{ for all.iter().take(WATCHERS).map(one) }<small>{ note }</small></> };
+    let body = html! { <>{ for all.iter().take(WATCHERS).map(one) }<small>{ note }{ " " }{ for (!known.is_whole && known.refusal.is_none()).then(|| as_of(words, znodes.watchers_ms)) }</small></> };
     section(page, "browser-watchers", Some(action), body)
 }
 
@@ -201,23 +247,48 @@ fn access(page: Page) -> Html {
 
 fn quota(page: Page) -> Html {
     let Page { words, znodes, .. } = page;
-    let quota = &znodes.chosen.quota;
-    if let Some(other) = &quota.other {
-        let why = words.with("live-quota-other", &args![path = other.as_str()]);
-        return section(page, "live-quota", None, html! { <small>{ why }</small> });
-    }
-    let limits = quota.limits();
-    let used =
-        |used: i64, limit: Option<i64>| limit.map(|limit| html! { format!("{used} / {limit}") });
-    let all = [
-        ("live-quota-count", used(quota.used.count, limits.hard.0)),
-        ("live-quota-bytes", used(quota.used.bytes, limits.hard.1)),
-    ];
-    let body = match limits.hard {
-        (None, None) => html! { <small>{ words.get("live-no-limit") }</small> },
-        _ => facts(page, all),
+    let lookup = match &znodes.chosen.quotas {
+        Some(Ok(lookup)) => lookup,
+        Some(Err(error)) => {
+            let why = Refusal::Error(*error).text(words);
+            return section(page, "live-quota", None, html! { <small>{ why }</small> });
+        }
+        None => return html! {},
     };
-    let edit = page.on(|znodes| znodes.open(Some(Dialog::quota(&znodes.chosen))));
-    let edit = page.button("browser-edit-quota", "zb-link", None, page.unlocked(edit));
-    section(page, "live-quota", Some(edit), body)
+    let usage = lookup.covering.first().map(|quota| {
+        let Quota { limits, used, .. } = quota;
+        let row = |used: i64, hard: Option<i64>, soft: Option<i64>| {
+            let soft = soft.map(|limit| words.with("live-quota-soft", &args![limit = limit.to_string()]));
+            Some(html! { <>{ used.to_string() }{ for hard.map(|limit| format!(" / {limit}")) }{ " " }{ for soft }</> })
+        };
+        let all = [
+            ("live-quota-count", row(used.count, limits.hard.0, limits.soft.0)),
+            ("live-quota-bytes", row(used.bytes, limits.hard.1, limits.soft.1)),
+        ];
+        facts(page, all)
+    });
+    let other = lookup.overlapping().next();
+    let note = match other {
+        Some(path) => {
+            let is_above = path.len() < znodes.chosen.path.len();
+            let key = if is_above {
+                "live-quota-above"
+            } else {
+                "live-quota-below"
+            };
+            html! { <small>{ words.get(key) }{ " " }<a class="zb-link" href={address(path)}>{ path.clone() }</a></small> }
+        }
+        None if usage.is_none() => html! { <small>{ words.get("live-no-limit") }</small> },
+        None => html! {},
+    };
+    let edit = (other.is_none() || lookup.own().is_some()).then(|| {
+        let edit = page.on(|znodes| znodes.open(Some(Dialog::quota(&znodes.chosen))));
+        page.button("browser-edit-quota", "zb-link", None, page.unlocked(edit))
+    });
+    section(
+        page,
+        "live-quota",
+        edit,
+        html! { <>{ note }{ for usage }</> },
+    )
 }

@@ -3,14 +3,13 @@
 use otterkeeper_sim::request::{Acl, CreateMode};
 use otterkeeper_web_model::i18n::Word;
 use otterkeeper_web_model::live::{Deletion, Dialog, Znodes};
-use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
 use super::Page;
 use super::details::PERMISSIONS;
-use crate::browser::dom::{self, call};
+use crate::browser::dom;
 use crate::live;
-use crate::view::live::credentials::credentials;
+use crate::view::live::modal::Modal;
 use crate::view::widgets::icon::{self, icon};
 
 pub(super) fn open(page: Page) -> Html {
@@ -31,10 +30,6 @@ pub(super) fn open(page: Page) -> Html {
     };
     let save = |fields| form(fields, "browser-save", "btn primary", true);
     let (title, body) = match dialog {
-        Dialog::SignIn => (
-            "live-unlock",
-            credentials(page.handle, words, cancel.clone()),
-        ),
         Dialog::Create { path, mode } => (
             "browser-new",
             form(
@@ -170,34 +165,4 @@ fn quota(page: Page, limits: &[String; 2]) -> Html {
         &args![path = page.znodes.chosen.path.as_str()],
     );
     html! { <><p>{ will }</p>{ for fields }</> }
-}
-
-#[derive(PartialEq, Properties)]
-struct ModalProps {
-    title: AttrValue,
-    close: Callback<()>,
-    children: Html,
-}
-
-/// The browser's own modal dialog, which keeps the focus inside and closes on Escape.
-#[component]
-fn Modal(props: &ModalProps) -> Html {
-    use_effect_with((), |()| {
-        let opener = dom::focused();
-        if let Some(dialog) = dom::element("dialog") {
-            call(&dialog, "showModal", &JsValue::UNDEFINED);
-        }
-        // The focus can return only after the dialog has left the page.
-        move || {
-            let back = move || {
-                opener
-                    .iter()
-                    .for_each(|one| call(one, "focus", &JsValue::UNDEFINED))
-            };
-            gloo_timers::callback::Timeout::new(0, back).forget();
-        }
-    });
-    html! {
-        <dialog id="dialog" class="zb-dialog" aria-label={props.title.clone()} onclose={props.close.reform(drop)}><h2>{ props.title.clone() }</h2>{ props.children.clone() }</dialog>
-    }
 }

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::request::Error;
 use otterkeeper_sim::service::path;
-use otterkeeper_web_model::live::{Dialog, Node, Row, Tree, address};
+use otterkeeper_web_model::live::{Dialog, Node, Row, Tree, Znodes, address};
 use wasm_bindgen::JsValue;
 use web_sys::Element;
 use yew::prelude::*;
@@ -11,6 +11,7 @@ use super::Page;
 use crate::browser::dom::{self, call};
 use crate::live;
 use crate::model_handle::ModelHandle;
+use crate::view::live::as_of;
 use crate::view::widgets::icon::{self, icon};
 
 const LENS: &str = "M7 2.5a4.5 4.5 0 1 0 .01 0ZM10.5 10.5 14 14";
@@ -52,6 +53,10 @@ pub(super) fn side(page: Page) -> Html {
         .then(|| page.count("browser-search-cut", search.seen as usize));
     let denied =
         (0 < search.denied).then(|| page.count("browser-search-denied", search.denied as usize));
+    let age = (!search.query.is_empty() && !search.is_running()).then(|| {
+        let again = page.button("browser-refresh", "zb-link", None, page.asking(Znodes::search_again));
+        html! { <div class="zb-head"><small>{ as_of(words, znodes.searched_ms) }</small>{ again }</div> }
+    });
     let create = page.on(|znodes| znodes.open(Some(Dialog::create(&znodes.chosen))));
     let shown = chosen.map(|_| address(&znodes.chosen.path));
     html! {
@@ -62,7 +67,7 @@ pub(super) fn side(page: Page) -> Html {
             </div>
             <div class="zb-tree" role={(!rows.is_empty()).then_some("tree")} aria-label={words.get("header-znodes")} {onkeydown}>{ for items }</div>
             <InSight id={shown.unwrap_or_default()} is_search={!search.query.is_empty()} />
-            <div class="zb-notes">{ for [cut, denied].into_iter().flatten().map(|note| html! { <p>{ note }</p> }) }</div>
+            <div class="zb-notes">{ for [cut, denied].into_iter().flatten().map(|note| html! { <p>{ note }</p> }) }{ for age }</div>
             <p class="zb-legend"><span><i class="zb-ephemeral"></i>{ words.get("browser-ephemeral") }</span><span class="zb-bell">{ icon(icon::BELL) }{ words.get("browser-watched") }</span></p>
             { page.button("browser-new", "btn", Some(icon::PLUS), page.unlocked(create)) }
         </nav>
@@ -96,6 +101,14 @@ fn znode(page: Page, node: &Node, tabindex: &'static str) -> Html {
     };
     let name = if path == "/" { "/" } else { path::name(path) };
     let hit = znodes.search.hit(path).unwrap_or_default();
+    // A long name is cut in its middle, because only their numbers tell sequential znodes apart.
+    let digits = name
+        .bytes()
+        .rev()
+        .take_while(u8::is_ascii_digit)
+        .take(10)
+        .count();
+    let (name, number) = name.split_at((name.len() - digits).max(hit.end));
     let mark = (!hit.is_empty()).then(|| html! { <mark>{ &name[hit.clone()] }</mark> });
     let draft = znodes
         .has_draft(path)
@@ -110,7 +123,7 @@ fn znode(page: Page, node: &Node, tabindex: &'static str) -> Html {
     html! {
         <a key={path.clone()} id={href.clone()} {href} class="zb-row" role="treeitem" {tabindex} title={path.clone()} style={format!("--depth:{depth}")} data-testid={format!("znode:{path}")}
             aria-level={(depth + 1).to_string()} aria-selected={is_chosen.to_string()} aria-expanded={folds.then(|| node.is_open.to_string())}>
-            { sign }<code>{ &name[..hit.start] }{ for mark }{ &name[hit.end..] }</code>{ for draft }{ for watches }{ for end.map(|end| html! { <small>{ end }</small> }) }
+            { sign }<code><span>{ &name[..hit.start] }{ for mark }{ &name[hit.end..] }</span>{ number }</code>{ for draft }{ for watches }{ for end.map(|end| html! { <small>{ end }</small> }) }
         </a>
     }
 }

@@ -2,7 +2,9 @@
 
 use otterkeeper_sim::request::{CreateMode, Error};
 use otterkeeper_sim::service::path;
-use otterkeeper_web_model::live::{BROWSER, Editor, Notation, View, Znodes, address, lineage};
+use otterkeeper_web_model::live::{
+    BROWSER, Editor, Notation, Refusal, View, Znodes, address, lineage,
+};
 use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
@@ -17,14 +19,11 @@ const DOWNLOAD: &str = "M8 2.5V10M5 7l3 3 3-3M3.5 13.5h9";
 
 pub(super) fn pane(page: Page) -> Html {
     let chosen = &page.znodes.chosen;
-    let lost = page.live.is_lost.then(
-        || html! { <p class="zb-notice" role="status">{ page.words.get("browser-lost") }</p> },
-    );
     let body = match (chosen.editor(), chosen.error) {
         (Some(editor), _) => body(page, editor),
         (None, error) => unread(page, error),
     };
-    html! { <section class="zb-main" aria-label={page.words.get("live-value")}>{ title(page) }{ tools(page) }<div>{ for lost }</div>{ body }</section> }
+    html! { <section class="zb-main" aria-label={page.words.get("live-value")}>{ title(page) }{ tools(page) }{ body }</section> }
 }
 
 fn title(page: Page) -> Html {
@@ -107,14 +106,18 @@ fn tools(page: Page) -> Html {
 fn unread(page: Page, error: Option<Error>) -> Html {
     let Page { words, znodes, .. } = page;
     let why = match error {
+        None if znodes.outage.is_some() => words.get("browser-unread"),
         None => words.get("live-begins"),
         Some(Error::NoAuth) => words.get("browser-denied"),
         Some(Error::NoNode) => words.get("browser-missing"),
         Some(Error::BadArguments) => words.get("browser-bad-path"),
-        Some(error) => page.refusal(error),
+        Some(error) => Refusal::Error(error).text(words),
     };
-    let sign_in = (error == Some(Error::NoAuth))
-        .then(|| page.button("browser-sign-in", "btn primary", None, page.sign_in()));
+    let sign_in = matches!(
+        error,
+        Some(Error::NoAuth | Error::SessionClosedRequireSaslAuth)
+    )
+    .then(|| page.button("browser-sign-in", "btn primary", None, page.sign_in()));
     let draft = znodes.chosen.draft().map(|draft| html! { <><small>{ words.get("browser-draft-left") }</small><pre tabindex="0">{ draft.text.clone() }</pre></> });
     html! { <div class="zb-unread"><p data-testid="live-unread">{ why }</p>{ for sign_in }{ for draft }{ page.outcome() }</div> }
 }
@@ -142,7 +145,7 @@ fn body(page: Page, editor: &Editor) -> Html {
     html! {
         <div key={page.znodes.chosen.path.clone()} class="zb-body" {onkeydown}>
             <div>{ for cut }{ for editor.is_stale().then(|| conflict(page, editor)) }</div>
-            <Code handle={page.handle.clone()} text={editor.text.clone()} base={editor.base_text.clone()} view={editor.view} readonly={!live.is_unlocked || editor.cut.is_some()} label={words.get("live-value")} />
+            <Code handle={page.handle.clone()} text={editor.text.clone()} base={editor.base_text.clone()} view={editor.view} readonly={!live.login.is_unlocked || editor.cut.is_some()} label={words.get("live-value")} />
             <p class="zb-status" data-testid="browser-status"><span>{ format(page, editor) }</span><span>{ size }</span></p>
             { footer(page, editor) }
         </div>
@@ -208,14 +211,14 @@ fn footer(page: Page, editor: &Editor) -> Html {
     let [now, next] =
         [version, version.wrapping_add(1)].map(|one| args![version = one.to_string()]);
     let (title, note) = match editor.is_changed() {
-        _ if !page.live.is_unlocked => ("browser-read-only", words.get("live-read-only")),
+        _ if !page.live.login.is_unlocked => ("browser-read-only", words.get("live-read-only")),
         true => ("browser-unsaved", words.with("browser-checks", &now)),
         false => ("browser-unchanged", words.with("browser-at-version", &now)),
     };
     let save = page.asking(|znodes| Vec::from_iter(znodes.save()));
     let onclick = save.reform(|_| dom::focus("live-value"));
     let discard = and_edit(page, |znodes| znodes.edit(Editor::discard));
-    let buttons = match page.live.is_unlocked {
+    let buttons = match page.live.login.is_unlocked {
         _ if editor.cut.is_some() => html! {},
         false => page.button("browser-unlock", "btn primary", None, page.sign_in()),
         true => html! {

@@ -35,9 +35,11 @@ pub(in crate::api::http) async fn sessions(
     Params(query): Params<SessionsQuery>,
     headers: HeaderMap,
 ) -> Result<Json<Sessions>, Refusal> {
+    let (after, only) = (session_of(query.after)?, session_of(query.session)?);
+    let limit = checked(query.limit, LONGEST_LIST)?;
     let filter = SessionFilter {
-        after: session_of(query.after)?.unwrap_or(0),
-        limit: checked(query.limit, LONGEST_LIST)?,
+        after: after.max(only.map(|id| id.saturating_sub(1))).unwrap_or(0),
+        limit: if only.is_some() { 1 } else { limit },
         address: address_of(query.address)?,
     };
     let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
@@ -51,7 +53,12 @@ pub(in crate::api::http) async fn sessions(
         }
         Ok(cluster_report::sessions(&site.peers, filter, member, plain).await)
     });
-    found.await.map(Json)
+    let mut found = found.await?;
+    if let Some(id) = only {
+        found.sessions.retain(|session| session.id.0 == id);
+        (found.more, found.next) = (false, None);
+    }
+    Ok(Json(found))
 }
 
 /// `DELETE /api/v1/sessions/3` disconnects a session and stops renewing it.
@@ -73,7 +80,7 @@ pub(in crate::api::http) async fn end_session(
             Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
             Ok(Err(why)) if is_outcome_unknown(&why) => Err(Refusal::of_change(why)),
             Ok(Err(_)) if node.with_view(|view| view.machine().session(session).is_none()) => {
-                let why = format!("there is no session {}", session.0);
+                let why = format!("there is no session {:#x}", session.0);
                 Err(Refusal::new(
                     StatusCode::NOT_FOUND,
                     Error::SessionExpired.name(),
@@ -135,7 +142,7 @@ pub(in crate::api::http) async fn top(
 }
 
 /// Checks the name that a browser uses, and takes a place among the searches.
-async fn admit(
+pub(super) async fn admit(
     site: &SiteHandle,
     headers: &HeaderMap,
 ) -> Result<SemaphorePermit<'static>, Refusal> {
@@ -158,12 +165,9 @@ fn checked(limit: usize, longest: usize) -> Result<usize, Refusal> {
 /// The number of a session, as this API writes it or as logs do.
 fn session_of(text: Option<String>) -> Result<Option<u64>, Refusal> {
     let Some(text) = text else { return Ok(None) };
-    let number = match text.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16),
-        None => text.parse(),
-    };
     let why = || format!("{text:?} is not a session ID, such as 3 or 0x3");
-    number.map(Some).map_err(|_| Refusal::bad_request(why()))
+    let session: SessionId = text.parse().map_err(|_| Refusal::bad_request(why()))?;
+    Ok(Some(session.0))
 }
 
 fn address_of(text: Option<String>) -> Result<Option<String>, Refusal> {

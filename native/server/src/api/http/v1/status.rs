@@ -1,4 +1,4 @@
-//! The state of this server as JSON: `/api/v1/status`.
+//! The state of this server as JSON: `/api/v1/status`, and how it sees a request: `/api/v1/whoami`.
 
 use core::time::Duration;
 
@@ -7,6 +7,7 @@ use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::Decimal;
+use otterkeeper_api::login::Login;
 use otterkeeper_api::members::Member;
 use otterkeeper_api::names::State as ServerState;
 use otterkeeper_api::status::{Address, Mirror, Status, StatusReply, Subtree, WaitingStatus};
@@ -21,13 +22,14 @@ use super::members;
 use crate::api::cluster_report::{lifecycle, role_name, state_without_node, stream_name};
 use crate::api::http::arrival::Arrival;
 use crate::api::http::config_acl;
-use crate::api::http::guard::{is_administrator, may_see_paths};
+use crate::api::http::guard::{has_token, is_administrator, may_see_paths, permit};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, check_loaded, running, stopping};
 use crate::api::memory;
 use crate::api::{largest_subtrees, warnings};
 use crate::driver::NodeHandle;
 use crate::peer::Peers;
+use crate::security::access_table::Access;
 
 /// Limit on the subtrees that the status names.
 const SUBTREES_LISTED: usize = 100;
@@ -120,11 +122,34 @@ pub(in crate::api::http) async fn show(
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
 ) -> Result<Json<StatusReply>, Refusal> {
-    loaded(&site).await?;
-    let viewer = Viewer::of(&site, &arrival, &headers).await?;
+    seen_by(&site, &arrival, &headers).await.map(Json)
+}
+
+/// `GET /api/v1/whoami`.
+pub(in crate::api::http) async fn whoami(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
+) -> Json<Login> {
+    let permitted = permit(Access::Administration, &site, &arrival, &headers).await;
+    Json(Login {
+        token: has_token(&site.security, &headers),
+        administrator: permitted.is_ok(),
+    })
+}
+
+/// The status, with as much as the sender of a request may see.
+pub(super) async fn seen_by(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<StatusReply, Refusal> {
+    loaded(site).await?;
+    let viewer = Viewer::of(site, arrival, headers).await?;
+    let is_for_administrators = arrival.is_for_administrators;
     site.get(move |site| {
-        let other_members = other_members(site, arrival.is_for_administrators);
-        Json(match site.node.get() {
+        let other_members = other_members(site, is_for_administrators);
+        match site.node.get() {
             Some(node) => StatusReply::Member(Box::new(Status {
                 other_members,
                 ..node.with_view(|view| of_member(&site.peers, node, view, viewer))
@@ -138,7 +163,7 @@ pub(in crate::api::http) async fn show(
                 other_members,
                 warnings: warnings::current(&site.peers),
             }),
-        })
+        }
     })
     .await
 }

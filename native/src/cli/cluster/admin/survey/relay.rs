@@ -1,13 +1,13 @@
 //! Completes a survey with what one member knows of the others. Their addresses may be out of reach
 //! from here, or lead to another cluster, as short names do in another Kubernetes namespace.
 
-use otterkeeper_api::cluster::{Cluster, ClusterMember};
+use otterkeeper_api::cluster::Cluster;
 use otterkeeper_api::names::State;
 use otterkeeper_api::status::Status;
+use otterkeeper_server::diagnosis::answers::{Answer, Answers, NoStatus, reported, statuses};
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
-use serde_json::json;
 
-use super::{Answer, Answers, LIMIT, NoStatus, error_text, status_of, statuses};
+use super::{LIMIT, error_text, status_of};
 use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
@@ -52,7 +52,7 @@ pub(super) async fn complete(
         return;
     };
     let member = |id| cluster.members.iter().find(|it| Some(it.id) == id);
-    let relayed = |id| status(member(Some(id))?, &base);
+    let relayed = |id| reported(member(Some(id))?, &base);
     let is_foreign = |answer: &Result<Answer, NoStatus>| {
         answer
             .as_ref()
@@ -79,22 +79,9 @@ pub(super) async fn complete(
         let answer = answer.or_insert_with(|| Err(NoStatus::Down(ELSEWHERE.into())));
         if let (Err(why), Some(status)) = (&*answer, relayed(id)) {
             *answer = Ok(Answer {
-                json: json!(status),
-                status,
                 relayed: Some(why.clone()),
+                ..status.into()
             });
         }
     }
-}
-
-/// The status in a member's report. `base` is that of the server which has passed it on.
-fn status(member: &ClusterMember, base: &Status) -> Option<Status> {
-    let report = member.report.as_ref()?;
-    let mut status = Status::clone(&report.status);
-    // In the report of a 0.1.6 member, the status lacks these fields.
-    (status.term, status.committed) = (report.term, report.committed);
-    if status.members.is_empty() {
-        status.members.clone_from(&base.members);
-    }
-    Some(status)
 }

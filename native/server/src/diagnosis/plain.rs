@@ -1,43 +1,31 @@
 //! Who still depends on `--allow-plain`. Shown only to those who may see the sessions.
 
-use core::time::Duration;
-
 use otterkeeper_api::clients::Sessions;
+use otterkeeper_api::doctor::Level;
 use otterkeeper_api::status::Warning;
-use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 
-use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, error_text, reachable};
-use crate::cli::remote::http::exchange_within;
-use crate::cli::remote::protection::Access;
+use super::Finding;
+use super::answers::{Answers, reachable};
 
 /// How many clients are named.
-const NAMED: usize = 20;
-/// More than a server waits for the other members.
-const LIMIT: Duration = Duration::from_secs(5);
+pub const NAMED: usize = 20;
 
-/// Asks a member that has `--allow-plain`, if there is one. It gathers the connections of the whole cluster.
-pub(super) async fn examine(access: &Access, answers: &Answers) -> Vec<Finding> {
+/// A member that has `--allow-plain`, if there is one.
+pub fn allowed_at(answers: &Answers) -> Option<&String> {
     let allows_plain = |warning: &Warning| warning.kind == Warning::ALLOW_PLAIN;
     let mut members = reachable(answers).filter(|(_, status)| status.id.is_some());
-    let Some((server, _)) = members.find(|(_, status)| status.warnings.iter().any(allows_plain))
-    else {
-        return Vec::new();
-    };
-    match ask(access, server).await {
+    let (server, _) = members.find(|(_, status)| status.warnings.iter().any(allows_plain))?;
+    Some(server)
+}
+
+/// Judges the connections without TLS, which `server` has gathered from the whole cluster.
+pub fn examine(server: &str, plain: Result<Sessions, String>) -> Vec<Finding> {
+    match plain {
         Ok(plain) => findings(&plain),
         Err(why) => {
             let text = format!("{server} did not report who still connects without TLS: {why}");
             vec![(Level::Warning, text)]
         }
-    }
-}
-
-async fn ask(access: &Access, server: &str) -> Result<Sessions, String> {
-    let path = format!("/api/v1/sessions?plain&limit={NAMED}");
-    match exchange_within(LIMIT, access, server, ("GET", &path), &[]).await? {
-        (200, body) => serde_json::from_str(&body).map_err(|_| NOT_OTTERKEEPER.to_owned()),
-        (_, body) => Err(error_text(&body)),
     }
 }
 

@@ -1,11 +1,12 @@
 //! Broken links between running members, and a leader that is far from the majority.
 
 use otterkeeper_api::cluster::{Cluster, ClusterMember, readable};
+use otterkeeper_api::doctor::Level;
 use otterkeeper_api::names::{MemberRole, State};
 use otterkeeper_api::status::Warning;
 
-use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, statuses};
+use super::Finding;
+use super::answers::{Answers, statuses};
 
 /// A member that has just started may still be dialling.
 const CONNECT_MS: u64 = 2_000;

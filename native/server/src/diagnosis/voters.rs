@@ -1,27 +1,25 @@
 //! How many voters the cluster can lose, and which members are behind.
 
 use otterkeeper_api::cluster::Cluster;
-use otterkeeper_api::names::{Role, State};
+use otterkeeper_api::doctor::Level;
 use otterkeeper_api::status::Status;
 use tokio::time::sleep;
 
-use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, cluster_of, reachable, statuses};
-use crate::cli::remote::protection::Access;
+use super::Finding;
+use super::answers::{Answers, statuses};
 
 /// How many log entries a follower may lag before it is reported.
 const USUAL_LAG: u64 = 1_000;
 /// How often the cluster is looked at before a lag counts as lasting.
 const LOOKS: usize = 4;
 
-/// The members' reports; empty if no server has them. Under load, a member is often behind for a
+/// The members' reports, which `look` gets from `asked`. Under load, a member is often behind for a
 /// moment, so this looks again before it settles for that.
-pub(super) async fn settled_cluster(access: &Access, answers: &Answers) -> Cluster {
-    let running = reachable(answers).filter(|(_, status)| status.state == State::Running);
-    let Some((server, asked)) = running.min_by_key(|(_, status)| status.role != Role::Leader)
-    else {
-        return Cluster::default();
-    };
+pub async fn settled_cluster<F: Future<Output = Option<Cluster>>>(
+    asked: &Status,
+    answers: &Answers,
+    look: impl Fn() -> F,
+) -> Cluster {
     let members = Vec::from_iter(statuses(answers));
     let is_settled = |cluster: &Cluster| {
         let mut lags = members
@@ -32,12 +30,12 @@ pub(super) async fn settled_cluster(access: &Access, answers: &Answers) -> Clust
             && lags.next().is_none()
     };
     let mut cluster = Cluster::default();
-    for look in 0..LOOKS {
-        if look > 0 {
+    for attempt in 0..LOOKS {
+        if attempt > 0 {
             sleep(Cluster::REUSED_FOR).await;
         }
-        match cluster_of(access, server).await {
-            Ok(new) if new.cluster == asked.cluster => cluster = new,
+        match look().await {
+            Some(new) if new.cluster == asked.cluster => cluster = new,
             _ => break,
         }
         if is_settled(&cluster) {

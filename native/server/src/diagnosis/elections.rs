@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use otterkeeper_api::cluster::{Cluster, RoleChange, readable};
+use otterkeeper_api::doctor::Level;
 use otterkeeper_api::names::{Reason, Role};
 
-use super::{Finding, Level};
+use super::Finding;
 
 const RECENT_MS: u64 = 300_000;
 /// How many elections are described.

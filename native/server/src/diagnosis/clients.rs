@@ -1,13 +1,12 @@
 //! A client that dominates a busy member. Shown only to administrators.
 
+use indicatif::DecimalBytes;
 use otterkeeper_api::cluster::Cluster;
-use otterkeeper_api::top::{LONGEST_TOP, Order, Rates, Top};
+use otterkeeper_api::doctor::Level;
+use otterkeeper_api::top::{BusyClient, Order, Rates, Top};
 
-use super::{Finding, Level};
-use crate::cli::cluster::admin::survey::{Answers, reachable};
-use crate::cli::cluster::admin::top::{bytes, fetch, identities};
-use crate::cli::remote::Servers;
-use crate::cli::remote::protection::Access;
+use super::Finding;
+use crate::os::quoting::inline;
 
 /// A member is busy from either of these rates on.
 const BUSY: Rates = Rates {
@@ -17,23 +16,13 @@ const BUSY: Rates = Rates {
 /// The share of that rate from which a client dominates.
 const DOMINANT_SHARE: f64 = 0.75;
 
-pub(super) async fn examine(access: &Access, answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
-    // The request is written to the audit log, so it is not sent without a reason.
+/// Whether any member is busy enough for a client to dominate it.
+pub fn is_busy(cluster: &Cluster) -> bool {
     let mut loads = cluster.reports().map(|(_, report)| report.load);
-    if !loads.any(|load| load.share(BUSY, Order::Either) >= 1.0) {
-        return Vec::new();
-    }
-    let servers = Servers {
-        server: reachable(answers)
-            .map(|(server, _)| server.clone())
-            .collect(),
-        access: access.clone(),
-    };
-    let top = fetch(&servers, LONGEST_TOP, Order::Either).await;
-    top.map_or_else(|_| Vec::new(), |top| findings(&top))
+    loads.any(|load| load.share(BUSY, Order::Either) >= 1.0)
 }
 
-fn findings(top: &Top) -> Vec<Finding> {
+pub fn findings(top: &Top) -> Vec<Finding> {
     let findings = top.clients.iter().filter_map(|client| {
         let member = top
             .members
@@ -51,7 +40,7 @@ fn findings(top: &Top) -> Vec<Finding> {
                     && client.load.share(member.load, *order) >= DOMINANT_SHARE
             })?;
         let who = match client.session {
-            Some(session) => format!("session {session} from {}", client.address),
+            Some(session) => format!("session {:#x} from {}", session.0, client.address),
             None => format!("HTTP and short connections from {}", client.address),
         };
         let logins = identities(client).map_or(String::new(), |names| format!(" ({names})"));
@@ -67,6 +56,15 @@ fn findings(top: &Top) -> Vec<Finding> {
         Some((Level::Warning, text))
     });
     findings.collect()
+}
+
+pub fn bytes(load: Rates) -> DecimalBytes {
+    DecimalBytes(load.bytes_per_second as u64)
+}
+
+/// A client's logins, if it has any.
+pub fn identities(client: &BusyClient) -> Option<String> {
+    (!client.identities.is_empty()).then(|| inline(&client.identities.join(", ")))
 }
 
 #[cfg(test)]
@@ -93,7 +91,7 @@ mod tests {
     #[test]
     fn a_client_is_named_only_if_it_dominates_a_busy_and_shared_member() {
         let text = finding((9_000, 1), (10_000, 1), 2).unwrap();
-        let expected = "90 % of the requests at member 2 come from session 7 from a:1 (sasl:ann)";
+        let expected = "90 % of the requests at member 2 come from session 0x7 from a:1 (sasl:ann)";
         assert!(text.starts_with(expected), "{text}");
         let text = finding((20, 20_000_000), (100, 20_000_000), 2).unwrap();
         assert!(text.starts_with("100 % of the bytes"), "{text}");
