@@ -101,9 +101,9 @@ fn a_sync_that_does_nothing_is_caught() {
     let history = History::begin();
     let notes = under_load(&machines, &history, 1, || {
         sleep(Duration::from_secs(2));
-        (0..3).for_each(|it| machines.set(Part::Disk, it, "lies"));
+        (0..3).for_each(|member| machines.set(Part::Disk, member, "lies"));
         machines.cluster().wait_for_entries(300);
-        (0..3).for_each(|it| machines.kill(it));
+        (0..3).for_each(|member| machines.kill(member));
         for member in 0..3 {
             machines.cut_power(member, || true);
             machines.set(Part::Disk, member, "healthy");
@@ -111,7 +111,7 @@ fn a_sync_that_does_nothing_is_caught() {
         }
     });
     let wrong = verdict(&machines, notes);
-    assert!(wrong.iter().any(|it| it.contains("is lost")), "{wrong:?}");
+    assert!(wrong.iter().any(|text| text.contains("is lost")), "{wrong:?}");
 }
 
 /// Runs a cluster for some seconds, in rounds that are judged one by one.
@@ -283,7 +283,7 @@ impl Sums {
             self.events += notes
                 .stretches
                 .iter()
-                .map(|it| it.events.len())
+                .map(|stretch| stretch.events.len())
                 .sum::<usize>();
             self.jobs += notes.held.len();
             self.sessions += notes.sessions;

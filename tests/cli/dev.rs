@@ -294,7 +294,7 @@ fn other_sites_are_refused() {
         page.unwrap().head,
         "content-security-policy: frame-ancestors 'self'",
     );
-    assert!(head.lines().any(|it| it == policy), "{head}");
+    assert!(head.lines().any(|line| line == policy), "{head}");
     assert_eq!(dev.code("PUT /api/v1/znodes/x", &own, "x"), 201);
     assert_eq!(dev.code("GET /ws", &format!("{own}\r\n{upgrade}"), ""), 101);
     assert_eq!(

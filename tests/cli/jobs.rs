@@ -235,7 +235,7 @@ fn an_entry_goes_back_when_the_whole_group_is_told_to_stop() {
         // The pause makes sure that the command has exited before `otterkeeper` sees the signal.
         signal(child.id(), Signal::STOP);
         let own = child.id().to_string();
-        wait_until("it pauses", || state(&own), |it| it.contains(") T "));
+        wait_until("it pauses", || state(&own), |state| state.contains(") T "));
         kill_process_group(Pid::from_child(&child), stop).expect("the group exists");
         wait_until("the work exits", || state(work.trim()), String::is_empty);
         assert_eq!(child.end_with(Signal::CONT).code(), Some(code.max(1)));
@@ -293,7 +293,7 @@ fn a_lost_claim_stops_the_command_unless_it_only_warns() {
     wait_until(
         "it warns",
         || child.log(),
-        |it| it.contains("lost the claim"),
+        |log| log.contains("lost the claim"),
     );
     bench.goes_on();
     assert_eq!(end(child, Signal::TERM), Some(128 + Signal::TERM.as_raw()));
@@ -423,11 +423,11 @@ fn a_wait_ends_although_no_server_answers() {
     let mut lock = bench.start(&["lock", "a", "--wait", "3", "--", "true"]);
     let mut take = bench.start(&["queue", "take", "jobs", "--wait", "3"]);
     let is_waiting = || bench.list("/locks/a").len() == 2 || lock.try_wait().unwrap().is_some();
-    wait_until("the lock is awaited", is_waiting, |it| *it);
+    wait_until("the lock is awaited", is_waiting, |is_waiting| *is_waiting);
     wait_until(
         "the queue exists",
         || bench.list("/queues"),
-        |it| !it.is_empty(),
+        |names| !names.is_empty(),
     );
     signal(bench.cluster.process(0), Signal::STOP);
     assert_eq!(lock.ends().code(), Some(125));
@@ -441,7 +441,7 @@ fn a_server_uses_no_huge_pages_but_a_job_may() {
         let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap();
         status
             .lines()
-            .find(|it| it.starts_with("THP_enabled"))
+            .find(|line| line.starts_with("THP_enabled"))
             .unwrap()
             .to_owned()
     };

@@ -24,7 +24,7 @@ fn after_an_expiry(event: &str, meanwhile: impl FnOnce(&mut Cluster)) -> String 
     wait_until(
         "the session expires",
         || metric(&server, "sessions"),
-        |it| *it == Some(0),
+        |count| *count == Some(0),
     );
     run(&cluster, 0, "set /app new");
     meanwhile(&mut cluster);

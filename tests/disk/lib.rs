@@ -85,7 +85,7 @@ fn while_writing(file: c_int) -> Fault {
     let is_in = |folders: &str| {
         let path = path_of(file);
         let parent = path.parent().unwrap_or(&path);
-        folders.split(' ').any(|it| parent.ends_with(it))
+        folders.split(' ').any(|folder| parent.ends_with(folder))
     };
     match state().trim() {
         "full" => Err(libc::ENOSPC),
@@ -98,10 +98,10 @@ fn while_writing(file: c_int) -> Fault {
 fn while_reading(file: c_int, bytes: Range<u64>) -> Fault {
     let state = state();
     let block = state.trim().strip_prefix("bad-block ");
-    match block.and_then(|it| it.split_once(' ')) {
+    match block.and_then(|block| block.split_once(' ')) {
         Some((inode, offset))
             if inode.parse() == Ok(describe(file).st_ino)
-                && offset.parse::<u64>().is_ok_and(|it| bytes.contains(&it)) =>
+                && offset.parse::<u64>().is_ok_and(|offset| bytes.contains(&offset)) =>
         {
             Err(libc::EIO)
         }

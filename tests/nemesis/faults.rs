@@ -123,7 +123,7 @@ impl Deck {
             left: Vec::new(),
         };
         let decks = [PROCESSES, LINKS, MEMBERS].into_iter().zip(0..).map(deck);
-        let decks = Vec::from_iter(decks.filter(|it| !it.all.is_empty()));
+        let decks = Vec::from_iter(decks.filter(|deck| !deck.all.is_empty()));
         assert!(!decks.is_empty(), "no fault is called {only:?}");
         decks
     }

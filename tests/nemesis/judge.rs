@@ -23,8 +23,8 @@ pub(super) struct Remains {
 
 /// Everything that is wrong.
 pub(super) fn judge(mut notes: Vec<Notes>, remains: &Remains) -> Vec<String> {
-    let changes = Vec::from_iter(notes.iter().flat_map(|it| it.changes.clone()));
-    let stretches = Vec::from_iter(notes.iter_mut().flat_map(|it| it.stretches.drain(..)));
+    let changes = Vec::from_iter(notes.iter().flat_map(|notes| notes.changes.clone()));
+    let stretches = Vec::from_iter(notes.iter_mut().flat_map(|notes| notes.stretches.drain(..)));
     let mut wrong = watches::judge(&changes, &stretches);
     wrong.extend(judge_jobs(&notes, &remains.jobs));
     let (left, count) = (&remains.items, remains.count);
@@ -104,7 +104,7 @@ pub(super) fn judge(mut notes: Vec<Notes>, remains: &Remains) -> Vec<String> {
 fn judge_jobs(notes: &[Notes], left: &BTreeSet<String>) -> Vec<String> {
     let mut wrong = Vec::new();
     let (mut tokens, mut finished, mut seen) = (BTreeSet::new(), BTreeSet::new(), left.clone());
-    for held in notes.iter().flat_map(|it| &it.held) {
+    for held in notes.iter().flat_map(|notes| &notes.held) {
         seen.insert(held.job.clone());
         if !tokens.insert(held.token) {
             wrong.push(format!("two consumers had the token {}", held.token));
@@ -115,8 +115,8 @@ fn judge_jobs(notes: &[Notes], left: &BTreeSet<String>) -> Vec<String> {
     }
     let lost = notes
         .iter()
-        .flat_map(|it| &it.jobs)
-        .filter(|it| !seen.contains(*it));
+        .flat_map(|notes| &notes.jobs)
+        .filter(|job| !seen.contains(*job));
     wrong.extend(lost.map(|job| format!("job {job} is lost")));
     wrong
 }
@@ -135,7 +135,7 @@ pub(super) async fn remains(client: &Client) -> Remains {
         jobs,
         count: text("/counter")
             .await
-            .and_then(|it| it.parse().ok())
+            .and_then(|text| text.parse().ok())
             .unwrap_or(0),
     }
 }

@@ -52,11 +52,11 @@ impl Machines {
         let mut cluster = Cluster::prepare_secure(members, &settings);
         cluster.use_default_timers();
         let all = || (0..members).map(|number| cluster.member(number));
-        let http = Vec::from_iter(all().map(|it| it.http.clone()));
-        let zk = Vec::from_iter(all().map(|it| it.zk.clone()));
+        let http = Vec::from_iter(all().map(|member| member.http.clone()));
+        let zk = Vec::from_iter(all().map(|member| member.zk.clone()));
         let links = Links::open(&http);
         cluster.set_addresses(&Vec::from_iter(
-            links.relays.iter().map(|it| it.address.clone()),
+            links.relays.iter().map(|relay| relay.address.clone()),
         ));
 
         for (relay, id) in links.relays.iter().zip(1..) {
@@ -125,7 +125,7 @@ impl Machines {
 
     /// Claims the first member that is free, starting from this one.
     pub(super) fn claim_from(&self, first: usize) -> Claim<'_> {
-        let mut members = (first..).map(|it| it % self.count());
+        let mut members = (first..).map(|number| number % self.count());
         self.claim_next(|| members.next().unwrap_or(first))
     }
 
@@ -136,7 +136,7 @@ impl Machines {
 
     fn claim_next(&self, mut next: impl FnMut() -> usize) -> Claim<'_> {
         let claim = core::cell::Cell::new(None);
-        let attempt = || self.try_claim(next()).map(|it| claim.set(Some(it)));
+        let attempt = || self.try_claim(next()).map(|claimed| claim.set(Some(claimed)));
         wait_until("a member is free", attempt, Option::is_some);
         claim.take().expect("it was claimed")
     }

@@ -9,7 +9,7 @@ pub(super) fn cut(data: &Path, journals: &Path, mut is_lost: impl FnMut() -> boo
     let mut lost = 0;
     for path in files(data) {
         // The sync mark is never synced, so its writes would swamp the count.
-        let counts = path.extension().is_none_or(|it| it != "mark");
+        let counts = path.extension().is_none_or(|extension| extension != "mark");
         let file = File::options().write(true).open(path).expect("it is there");
         let inode = file.metadata().expect("it is open").ino();
         let journal = fs::read(journals.join(inode.to_string())).unwrap_or_default();

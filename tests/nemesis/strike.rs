@@ -69,10 +69,10 @@ impl<'a> Strike<'a> {
 
     fn claim_leader(&self) -> Option<Claim<'a>> {
         let machines = self.machines;
-        let mut free = (0..machines.count()).filter_map(|it| machines.try_claim(it));
-        free.find(|it| {
+        let mut free = (0..machines.count()).filter_map(|member| machines.try_claim(member));
+        free.find(|claim| {
             machines
-                .mode(it.member)
+                .mode(claim.member)
                 .is_some_and(|mode| mode == "leader")
         })
     }
@@ -80,16 +80,16 @@ impl<'a> Strike<'a> {
     fn hit_all(&mut self, fault: Fault) {
         let (machines, members) = (self.machines, 0..self.machines.count());
         let claims: Vec<Claim<'_>> = if fault == Fault::Blackout {
-            members.map(|it| machines.claim(it)).collect()
+            members.map(|member| machines.claim(member)).collect()
         } else {
-            members.filter_map(|it| machines.try_claim(it)).collect()
+            members.filter_map(|member| machines.try_claim(member)).collect()
         };
-        let members = Vec::from_iter(claims.iter().map(|it| it.member));
+        let members = Vec::from_iter(claims.iter().map(|claim| claim.member));
         if fault == Fault::Blackout {
             self.cut_power(&members);
         }
-        members.iter().for_each(|it| machines.kill(*it));
-        members.iter().for_each(|it| machines.run(*it));
+        members.iter().for_each(|member| machines.kill(*member));
+        members.iter().for_each(|member| machines.run(*member));
     }
 
     fn cut_power(&mut self, members: &[usize]) {
@@ -97,9 +97,9 @@ impl<'a> Strike<'a> {
         let machines = self.machines;
         members
             .iter()
-            .for_each(|it| machines.set(Part::Disk, *it, "hung"));
+            .for_each(|member| machines.set(Part::Disk, *member, "hung"));
         self.wait(20, 150);
-        members.iter().for_each(|it| machines.kill(*it));
+        members.iter().for_each(|member| machines.kill(*member));
         for member in members {
             let share = if self.rng.chance(500) { 1_000 } else { 500 };
             self.lost_writes += machines.cut_power(*member, || self.rng.chance(share));
@@ -166,7 +166,7 @@ impl<'a> Strike<'a> {
             self.remove(member);
             self.add_anew(member, &["--learner"]);
         }
-        wait_until("the member serves", || machines.serves(member), |it| *it);
+        wait_until("the member serves", || machines.serves(member), |serves| *serves);
         let mut servers = machines.zk.clone();
         servers.rotate_left(member);
         let mut contenders = self.contenders.lock().expect("only one schedule uses them");
@@ -197,7 +197,7 @@ impl<'a> Strike<'a> {
         }
         contenders.release();
         if is_learner {
-            let votes = || machines.mode(member).is_some_and(|it| it != "observer");
+            let votes = || machines.mode(member).is_some_and(|mode| mode != "observer");
             self.operate_until(member, &[&["promote"]], votes);
         }
     }

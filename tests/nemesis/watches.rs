@@ -51,8 +51,8 @@ pub(super) fn judge(changes: &[Change], stretches: &[Stretch]) -> Vec<String> {
             continue;
         }
         let range = first..=last.max(until);
-        let due = Vec::from_iter(acknowledged.iter().filter(|it| range.contains(it)));
-        if let Some(zxid) = due.iter().find(|it| events.binary_search(it).is_err()) {
+        let due = Vec::from_iter(acknowledged.iter().filter(|zxid| range.contains(zxid)));
+        if let Some(zxid) = due.iter().find(|zxid| events.binary_search(zxid).is_err()) {
             wrong.push(format!("a watch missed the write of zxid {zxid}"));
         } else if events.len() > due.len() + unknown {
             wrong.push(format!(

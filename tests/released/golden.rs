@@ -56,7 +56,7 @@ impl Kind {
         Self {
             name,
             samples,
-            again: Box::new(move |bytes| decode(bytes).map(|it| encode(&it))),
+            again: Box::new(move |bytes| decode(bytes).map(|value| encode(&value))),
         }
     }
 }
@@ -330,19 +330,19 @@ fn kinds() -> Vec<Kind> {
         Kind::new(
             "entry",
             entries(),
-            |it| appended(|to| wire::encode_entry(it, to)),
+            |entry| appended(|to| wire::encode_entry(entry, to)),
             wire::decode_entry,
         ),
         Kind::new(
             "meta",
             vec![meta()],
-            |it| appended(|to| wire::encode_meta(it, to)),
+            |meta| appended(|to| wire::encode_meta(meta, to)),
             wire::decode_meta,
         ),
         Kind::new(
             "vote",
             votes(),
-            |it| appended(|to| wire::encode_vote(it, to)),
+            |vote| appended(|to| wire::encode_vote(vote, to)),
             wire::decode_vote,
         ),
         Kind::new(

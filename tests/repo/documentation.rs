@@ -19,7 +19,7 @@ use crate::zookeeper::java::against::compare::DIFFERENCES;
 /// The top folders with sources: those that hold packages, and the page's static files.
 fn source_folders() -> BTreeSet<String> {
     let packages = Workspace::read().packages;
-    let tops = packages.iter().filter_map(|it| it.folder.split('/').next());
+    let tops = packages.iter().filter_map(|package| package.folder.split('/').next());
     tops.chain(["www"]).map(str::to_owned).collect()
 }
 
@@ -87,12 +87,12 @@ fn comments_point_to_sections_that_exist() {
 fn rustdoc_cites_no_page_of_the_manual() {
     for (path, text) in ["core", "native"]
         .iter()
-        .flat_map(|it| texts(&root().join(it)))
+        .flat_map(|folder| texts(&root().join(folder)))
     {
         for line in text
             .lines()
             .map(str::trim)
-            .filter(|it| it.contains("docs/"))
+            .filter(|line| line.contains("docs/"))
         {
             assert!(
                 !line.starts_with("///") && !line.starts_with("//!"),
@@ -107,7 +107,7 @@ fn only_pages_for_developers_link_to_the_design_rules() {
     let index = Page::read(&root().join("docs/README.md")).expect("there is an index");
     for link in ["learn", "use", "operate"]
         .iter()
-        .flat_map(|it| index.section(it).links())
+        .flat_map(|heading| index.section(heading).links())
     {
         let text = fs::read_to_string(root().join("docs").join(&link)).expect("the page exists");
         assert!(!text.contains("design-rules.md"), "{link}");

@@ -187,7 +187,7 @@ impl Relay {
             (&*far).write_all(&early).ok()?;
             let mut sockets = sockets.lock().ok()?;
             let sockets = sockets.as_mut()?;
-            sockets.retain(|it| it.strong_count() > 0);
+            sockets.retain(|socket| socket.strong_count() > 0);
             sockets.extend([&near, &far].map(Arc::downgrade));
             carry(Arc::clone(&near), Arc::clone(&far), there);
             carry(far, near, back);
@@ -195,7 +195,7 @@ impl Relay {
         });
         spawn(move || {
             let callers = listener.incoming().flatten();
-            for near in callers.take_while(|_| is_open.lock().is_ok_and(|it| it.is_some())) {
+            for near in callers.take_while(|_| is_open.lock().is_ok_and(|sockets| sockets.is_some())) {
                 let connect = Arc::clone(&connect);
                 spawn(move || connect(near));
             }
@@ -205,7 +205,7 @@ impl Relay {
 
     /// Refuses new connections and ends the open ones, as a firewall rule does.
     pub fn close(&self) {
-        let Some(sockets) = self.sockets.lock().ok().and_then(|mut it| it.take()) else {
+        let Some(sockets) = self.sockets.lock().ok().and_then(|mut guard| guard.take()) else {
             return;
         };
         // The listener ends with this connection.

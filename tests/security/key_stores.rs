@@ -195,13 +195,13 @@ fn the_ports_for_monitoring_serve_nothing_else() {
                       metricsProvider.httpHost=127.0.0.1\nmetricsProvider.httpPort={7}\n";
     site.configure(1, &[TWO_MEMBERS, SECURE, JKS, admin, prometheus].concat());
     let _first = site.start(1);
-    let [commands, metrics] = ["127.0.0.1:{6}", "127.0.0.1:{7}"].map(|it| site.fill(it));
+    let [commands, metrics] = ["127.0.0.1:{6}", "127.0.0.1:{7}"].map(|address| site.fill(address));
     let status =
         |address: &str, method, path| http(address, method, path).map(|(status, _)| status);
     wait_until(
         "it listens",
         || status(&metrics, "GET", "/metrics"),
-        |it| *it == Some(200),
+        |code| *code == Some(200),
     );
 
     site.configure(2, &[TWO_MEMBERS, PLAIN, admin].concat());
@@ -211,7 +211,7 @@ fn the_ports_for_monitoring_serve_nothing_else() {
     wait_until(
         "it answers",
         || status(&commands, "GET", "/commands/srvr"),
-        |it| *it == Some(200),
+        |code| *code == Some(200),
     );
     assert_eq!(status(&commands, "GET", "/commands/cons"), Some(200));
     assert_eq!(status(&commands, "GET", "/metrics"), Some(404));
@@ -244,7 +244,7 @@ fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
         http(&address, "GET", path).map(|(status, _)| status)
     };
     let api = || status("127.0.0.1", "/api/v1/znodes/");
-    wait_until("it serves", api, |it| *it == Some(200));
+    wait_until("it serves", api, |code| *code == Some(200));
     assert_eq!(status("127.0.0.2", "/commands/srvr"), Some(200));
     assert_eq!(status("127.0.0.2", "/api/v1/znodes/"), Some(404));
 }

@@ -77,7 +77,7 @@ fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
         "delete /a",
     ];
     let ops = ops
-        .map(|it| it.split_once(' ').unwrap())
+        .map(|op| op.split_once(' ').unwrap())
         .map(|(op, path)| json!({"op": op, "path": path}));
     for _ in 0..2 {
         first.ask(json!({"op": "multi", "ops": ops}));
@@ -151,7 +151,7 @@ fn only_listed_origins_may_frame_the_page() {
         for server in [cluster.servers(), admin] {
             for line in ["GET /", "GET /index.html"] {
                 let head = Request::new(&server, line).send().unwrap().head;
-                assert!(head.lines().any(|it| it == policy), "{head}");
+                assert!(head.lines().any(|line| line == policy), "{head}");
             }
         }
     }
@@ -214,7 +214,7 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
         );
         observer.ask(json!({"op": "exists", "path": "/lock"}))
     };
-    wait_until("the lock is free", look, |it| it["error"] == "NO_NODE");
+    wait_until("the lock is free", look, |reply| reply["error"] == "NO_NODE");
     assert!(asked.elapsed() >= Duration::from_secs(6));
     assert_eq!(delete(""), 404);
 }

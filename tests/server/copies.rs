@@ -87,7 +87,7 @@ fn the_override_keeps_the_data_and_needs_the_right_entry() {
         let entry = advice.as_str().unwrap().rsplit(' ').next().unwrap();
         for (entry, state) in [("1", "old-copy"), (entry, "member")] {
             cluster.stop(number);
-            cluster.run_with(number, |it| it.args(["--forget-old-copy", entry]));
+            cluster.run_with(number, |command| command.args(["--forget-old-copy", entry]));
             wait_for_state(&cluster, number, state);
         }
     }
@@ -130,7 +130,7 @@ fn an_old_copy_of_a_sole_voter_stays_marked_and_keeps_its_writes() {
     cluster.kill(0);
     put_back();
     let signal_others =
-        |cluster: &Cluster, it| (1..3).for_each(|at| signal(cluster.process(at), it));
+        |cluster: &Cluster, which| (1..3).for_each(|at| signal(cluster.process(at), which));
     signal_others(&cluster, Signal::STOP);
     cluster.run(0);
     cluster.command(0, "create /astray");
@@ -229,7 +229,7 @@ fn single_servers_that_get_one_peer_list_raise_the_alarm() {
     sleep(Duration::from_secs(8));
     for number in 0..3 {
         let alarm = || metric(&cluster.member(number).http, "second_history");
-        wait_until("the alarm is raised", alarm, |it| *it == Some(1));
+        wait_until("the alarm is raised", alarm, |alarm| *alarm == Some(1));
     }
 }
 
@@ -244,7 +244,7 @@ fn the_configuration_follows_members_that_come_back_at_each_others_addresses() {
     cluster.set_addresses(&addresses);
     cluster.run_all();
     let members = || get(&cluster, 0, "/api/v1/status")["members"].take();
-    wait_until("all have moved", members, |it| {
-        (0..3).all(|at| it[at]["address"] == addresses[at])
+    wait_until("all have moved", members, |members| {
+        (0..3).all(|at| members[at]["address"] == addresses[at])
     });
 }

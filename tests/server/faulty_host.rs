@@ -28,8 +28,8 @@ fn a_member_is_not_ready_while_its_disk_is_full() {
     let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
     let mut cluster = Cluster::prepare(3, &[]);
     let switch = cluster.folder().join("disk");
-    cluster.run_with(0, |it| {
-        it.env("LD_PRELOAD", library)
+    cluster.run_with(0, |command| {
+        command.env("LD_PRELOAD", library)
             .env("OTTERKEEPER_DISK", &switch)
     });
     (1..3).for_each(|number| cluster.run(number));
@@ -55,18 +55,18 @@ fn a_member_with_a_wrong_clock_is_not_made_leader() {
     let mut cluster = Cluster::prepare(3, &[]);
     cluster.set_variable("FAKETIME_DONT_FAKE_MONOTONIC", "1");
     cluster.set_variable("DONT_FAKE_MONOTONIC", "1");
-    cluster.run_with(0, |it| it.env("LD_PRELOAD", library).env("FAKETIME", "+1d"));
+    cluster.run_with(0, |command| command.env("LD_PRELOAD", library).env("FAKETIME", "+1d"));
     (1..3).for_each(|number| cluster.run(number));
     for number in 0..3 {
         let log = || cluster.log(number);
-        wait_until("the clock is noticed", log, |it| {
-            it.contains("the clock of member 1")
+        wait_until("the clock is noticed", log, |log| {
+            log.contains("the clock of member 1")
         });
     }
     let leader = wait_until(
         "another member leads",
         || cluster.leader(),
-        |it| Some(0) < *it,
+        |leader| Some(0) < *leader,
     );
     let refused = otterkeeper(&["cluster", "transfer", "1", "--server", &cluster.servers()]);
     let output = String::from_utf8_lossy(&refused.stderr);

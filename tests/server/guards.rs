@@ -31,7 +31,7 @@ pub(super) async fn wait_for_children(client: &Client, path: &str, count: usize)
     wait_until_async(
         path,
         async || client.get_children(path).await.unwrap(),
-        |it| it.len() == count,
+        |names| names.len() == count,
     )
     .await
 }
@@ -162,7 +162,7 @@ fn guards_release_on_drop_and_notice_a_deletion() {
         wait_for_children(&client, "/group", 0).await;
 
         let mut producer = client.start(Producer::new("/queue"));
-        producer.send(|it, out| it.put(100, "job".into(), out));
+        producer.send(|queue, out| queue.put(100, "job".into(), out));
         producer.next_event().await;
         drop(client.take("/queue", "a").await.unwrap());
         let mut old = client.take("/queue", "b").await.unwrap();

@@ -59,7 +59,7 @@ fn wait_for_close(cluster: &Cluster, reason: &str) {
     wait_until(
         reason,
         || metric(&cluster.member(0).http, &name),
-        |it| *it > Some(0),
+        |count| *count > Some(0),
     );
 }
 
@@ -108,7 +108,7 @@ fn a_head_has_room_for_a_large_token_and_no_more() {
 fn reads_and_exports_obey_the_rate_limit() {
     let cluster = Cluster::start_with(1, &["--requests-per-second=1", TOKEN]);
     for line in [READ, "POST /api/v1/export", WRITE] {
-        let reply = wait_until(line, || send(request(&cluster, line)), |it| it.code == 503);
+        let reply = wait_until(line, || send(request(&cluster, line)), |reply| reply.code == 503);
         assert_eq!(reply.json()["error"], "THROTTLED_OP");
         assert!(reply.body.contains("--requests-per-second"), "{reply:?}");
         assert!(reply.head.contains("retry-after: 1"), "{reply:?}");
@@ -148,7 +148,7 @@ fn requests_count_while_in_progress_and_apart_from_sessions() {
         }
         let _sessions = [(); 2].map(|()| Wire::session(&cluster.member(0).zk, 30_000));
         drop((writes, idle));
-        wait_until("the places are free", read, |it| it.code == 200);
+        wait_until("the places are free", read, |reply| reply.code == 200);
         assert_eq!(send(request(&cluster, WRITE)).code, 201);
     }
 }

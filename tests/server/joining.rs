@@ -183,7 +183,7 @@ fn a_restored_cluster_serves_once_a_majority_has_joined_and_from_then_on() {
         assert!(code == 503 && why.contains("cluster add"), "{why}");
         assert_eq!(word(&member.zk, "isro"), "null");
         assert_eq!(
-            http(&member.http, "GET", "/api/v1/znodes/").map(|it| it.0),
+            http(&member.http, "GET", "/api/v1/znodes/").map(|reply| reply.0),
             Some(503)
         );
     }

@@ -18,7 +18,7 @@ pub(crate) fn wait_for_state(cluster: &Cluster, number: usize, state: &str) {
     wait_until(
         &format!("server {} is in state {state}", number + 1),
         lifecycle,
-        |it| it["state"] == state,
+        |lifecycle| lifecycle["state"] == state,
     );
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn yielded() -> Cluster {
 #[test]
 fn an_empty_server_hears_of_its_cluster_and_names_the_command() {
     let (mut cluster, _) = grown_and_wiped();
-    cluster.run_with(0, |it| it.arg("--discovery-ms=60000"));
+    cluster.run_with(0, |command| command.arg("--discovery-ms=60000"));
     wait_for_state(&cluster, 0, "waiting");
     let advises = |text: &String| {
         text.contains("waiting") && text.contains("`otterkeeper cluster replace 1`")
@@ -103,7 +103,7 @@ fn an_empty_server_hears_of_its_cluster_and_names_the_command() {
 fn with_a_cluster_id_a_server_founds_nothing_and_serves_no_other_cluster() {
     let (mut cluster, id) = grown_and_wiped();
     (1..3).for_each(|number| cluster.kill(number));
-    cluster.run_with(0, |it| it.args(["--cluster-id", &id]));
+    cluster.run_with(0, |command| command.args(["--cluster-id", &id]));
     wait_for_state(&cluster, 0, "waiting");
     (1..3).for_each(|number| cluster.run(number));
     run(&cluster, 1, "cluster replace 1");
@@ -111,7 +111,7 @@ fn with_a_cluster_id_a_server_founds_nothing_and_serves_no_other_cluster() {
     assert!(!doctor(&cluster, 1).contains("could found a second cluster"));
 
     cluster.stop(0);
-    cluster.run_with(0, |it| it.args(["--cluster-id", &"0".repeat(32)]));
+    cluster.run_with(0, |command| command.args(["--cluster-id", &"0".repeat(32)]));
     assert!(!cluster.ends(0));
     assert!(
         cluster
@@ -152,11 +152,11 @@ fn its_own_cluster_id_undoes_a_yield_and_prevents_the_next() {
     let mut cluster = yielded();
     let id = get(&cluster, 0, "/api/v1/status")["cluster"].take();
     cluster.stop(0);
-    cluster.run_with(0, |it| it.args(["--cluster-id", id.as_str().unwrap()]));
+    cluster.run_with(0, |command| command.args(["--cluster-id", id.as_str().unwrap()]));
     wait_until(
         "the alarm is raised",
         || doctor(&cluster, 0),
-        |it| it.contains("`cluster-id` names this one"),
+        |report| report.contains("`cluster-id` names this one"),
     );
     run(&cluster, 0, "set /stray kept");
 }
@@ -184,7 +184,7 @@ fn a_restored_cluster_raises_the_alarm_and_keeps_serving() {
     wait_until(
         "the alarm is raised",
         || metric(&cluster.member(0).http, "second_history"),
-        |it| *it == Some(1),
+        |alarm| *alarm == Some(1),
     );
     assert!(doctor(&cluster, 0).contains("also lists its ID and address"));
     run(&cluster, 0, "create /restored");

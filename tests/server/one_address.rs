@@ -56,7 +56,7 @@ fn says(server: &str, command: &str, code: i32, part: &str) -> String {
         let (code, output, errors) = feed(server, &Vec::from_iter(command.split(' ')), b"");
         (code, output + &errors)
     };
-    wait_until(command, run, |it| it.0 == Some(code) && it.1.contains(part)).1
+    wait_until(command, run, |outcome| outcome.0 == Some(code) && outcome.1.contains(part)).1
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn a_starting_member_waits_for_running_voters_but_not_forever() {
     let restart = |cluster: &mut Cluster, wait_ms: &str| {
         cluster.kill(2);
         is_stale.store(true, Ordering::Relaxed);
-        cluster.run_with(2, |it| it.args(["--ready-wait-ms", wait_ms]));
+        cluster.run_with(2, |command| command.args(["--ready-wait-ms", wait_ms]));
     };
 
     restart(&mut cluster, "3600000");

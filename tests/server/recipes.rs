@@ -36,7 +36,7 @@ async fn fill(client: &Client, jobs: usize) -> Vec<String> {
 
 pub(super) async fn wait_for_watches(cluster: &Cluster, count: u64) {
     let watches = async || metric(&cluster.member(0).http, "watches");
-    wait_until_async("watches", watches, |it| *it == Some(count)).await;
+    wait_until_async("watches", watches, |found| *found == Some(count)).await;
 }
 
 #[test]
@@ -123,14 +123,14 @@ fn graceful_restarts_and_a_killed_leader_neither_lose_nor_repeat_a_job() {
             .is_empty()
         {
             let clients = [connect(&cluster).await, connect(&cluster).await];
-            let workers = join_all((0..10).map(|it| work(clients[it % 2].clone())));
+            let workers = join_all((0..10).map(|number| work(clients[number % 2].clone())));
             let restart = async {
                 sleep(Duration::from_millis(300)).await;
                 if let Some(leader) = leader.take() {
                     cluster.kill(leader);
                 }
                 assert_eq!(
-                    join_all(clients.map(|it| it.shutdown(LIMIT))).await,
+                    join_all(clients.map(|client| client.shutdown(LIMIT))).await,
                     [true; 2]
                 );
             };

@@ -22,7 +22,7 @@ fn a_simulated_cluster_starts_as_a_real_one_does() {
         status.ok()?.json()["feature_level"].as_u64()
     };
     let expected = Some(simulated.machine().features().into());
-    wait_until("the real cluster has that level", level, |it| {
-        *it == expected
+    wait_until("the real cluster has that level", level, |level| {
+        *level == expected
     });
 }

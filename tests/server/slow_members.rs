@@ -38,7 +38,7 @@ fn wait_for_pending(cluster: &Cluster, number: usize, id: &Value) {
     wait_until(
         &format!("the pending change is that of {id}"),
         members,
-        |it| it["members"].is_array() && it["pending"][0]["id"] == *id,
+        |members| members["members"].is_array() && members["pending"][0]["id"] == *id,
     );
 }
 
@@ -54,7 +54,7 @@ fn a_change_outlives_its_leader_and_does_not_block_replacing_it() {
     wait_until(
         "it shows progress",
         || command.log(),
-        |it| it.contains("member 4 has copied"),
+        |log| log.contains("member 4 has copied"),
     );
 
     cluster.kill(leader);

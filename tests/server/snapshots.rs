@@ -30,8 +30,8 @@ async fn create(cluster: &Cluster, data: Vec<u8>) {
 fn turn_of_snapshot(cluster: &Cluster, member: usize, bytes: u64) -> u64 {
     let find = || {
         let files = fs::read_dir(cluster.data(member).join("snapshots")).unwrap();
-        let mut files = files.flatten().flat_map(|it| it.metadata());
-        files.find(|it| it.len() > bytes)?.modified().ok()
+        let mut files = files.flatten().flat_map(|file| file.metadata());
+        files.find(|metadata| metadata.len() > bytes)?.modified().ok()
     };
     let written = wait_until("the snapshot is written", find, Option::is_some).unwrap();
     written.duration_since(UNIX_EPOCH).unwrap().as_secs() / 5
@@ -99,5 +99,5 @@ fn an_export_postpones_repacking_and_a_dead_member_does_not() {
 
     drop(export);
     let both = || [leader, exporter].map(|member| has_repacked(&cluster, member));
-    wait_until("both have repacked", both, |it| *it == [true; 2]);
+    wait_until("both have repacked", both, |both| *both == [true; 2]);
 }

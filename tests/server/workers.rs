@@ -383,7 +383,7 @@ fn the_manuals_worker_survives_a_rate_limit_quotas_and_a_killed_leader() {
             for done in [JOBS / 6, JOBS / 3, JOBS / 2] {
                 wait_for("more jobs are done", || saved.borrow().len() >= done).await;
                 let throttled = Err(ClientError::Refused(Error::ThrottledOp, "/".into()));
-                wait_until_async("a refusal", flood, |it| it.contains(&throttled)).await;
+                wait_until_async("a refusal", flood, |reply| reply.contains(&throttled)).await;
                 if done == JOBS / 3 {
                     cluster.kill(leader);
                     has_killed.set(true);

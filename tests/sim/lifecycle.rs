@@ -52,7 +52,7 @@ fn every_lifecycle_keeps_one_history() {
         failures.extend(
             outcome
                 .failure
-                .map(|it| format!("seed {seed}{}: {}: {}", outcome.plan, it.name, it.text)),
+                .map(|failure| format!("seed {seed}{}: {}: {}", outcome.plan, failure.name, failure.text)),
         );
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));

@@ -89,7 +89,7 @@ pub(crate) fn as_shipped(text: &str) -> String {
             return line.to_owned() + "\n";
         }
         // The limits follow from the election timeout, and the script's own take precedence.
-        let election = words.iter().position(|it| *it == "election");
+        let election = words.iter().position(|word| *word == "election");
         let election = election.map_or(Vec::new(), |at| words.drain(at..at + 2).collect());
         words.splice(2..2, election.into_iter().chain(["settings server"]));
         words.join(" ") + "\n"

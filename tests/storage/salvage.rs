@@ -45,7 +45,7 @@ fn export(cluster: &Cluster) -> (bool, String, BTreeSet<String>) {
     let text = fs::read_to_string(file).unwrap_or_else(|_| panic!("{output:?}"));
     let znodes = text
         .lines()
-        .filter(|it| it.len() > 10_000)
+        .filter(|line| line.len() > 10_000)
         .map(String::from);
     (
         output.status.success(),
@@ -120,7 +120,7 @@ fn lost_sectors_cost_exactly_what_the_report_says() {
     assert!(
         lost[2..]
             .iter()
-            .all(|it| output.contains(&format!("writes to /{it}\n"))),
+            .all(|name| output.contains(&format!("writes to /{name}\n"))),
         "{output}"
     );
 
@@ -176,7 +176,7 @@ fn an_end_that_cannot_be_proved_is_reported() {
 
     // The group that seals the log is readable, but no entry follows the gap.
     let bytes = fs::read(&log).unwrap();
-    let last_write = bytes.windows(100).position(|it| it == [b'y'; 100]).unwrap();
+    let last_write = bytes.windows(100).position(|window| window == [b'y'; 100]).unwrap();
     wipe_sector(&log, last_write as u64 + 5_000);
     assert_uncertain(&cluster, 1);
 

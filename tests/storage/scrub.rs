@@ -12,9 +12,9 @@ use otterkeeper_tests::process::{Cluster, metric, skip, wait_until};
 /// The first file in a folder whose name ends like this.
 pub(crate) fn file_in(folder: &Path, ending: &str) -> PathBuf {
     let find = || {
-        let paths = fs::read_dir(folder).unwrap().flatten().map(|it| it.path());
+        let paths = fs::read_dir(folder).unwrap().flatten().map(|entry| entry.path());
         paths
-            .filter(|it| it.to_string_lossy().ends_with(ending))
+            .filter(|path| path.to_string_lossy().ends_with(ending))
             .min()
     };
     wait_until(ending, find, Option::is_some).unwrap()
@@ -154,11 +154,11 @@ fn flip_in_memory(process: u32, value: &str) -> Option<()> {
     for line in fs::read_to_string(path("maps"))
         .ok()?
         .lines()
-        .filter(|it| it.contains(" rw-p "))
+        .filter(|line| line.contains(" rw-p "))
     {
         let mut bounds = line
             .split(['-', ' '])
-            .flat_map(|it| u64::from_str_radix(it, 16));
+            .flat_map(|bound| u64::from_str_radix(bound, 16));
         let (first, end) = (bounds.next()?, bounds.next()?);
         let mut flags = vec![0; ((end - first) / PAGE * 8) as usize];
         pages.read_exact_at(&mut flags, first / PAGE * 8).ok()?;

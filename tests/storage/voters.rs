@@ -38,7 +38,7 @@ fn a_voter_that_is_too_small_is_refused_or_named_and_its_removal_lifts_the_limit
 
     cluster.command(0, "cluster promote 2 --force");
     let is_full = || metric(&cluster.member(0).http, "tree_full");
-    wait_until("the tree is full", is_full, |it| *it == Some(1));
+    wait_until("the tree is full", is_full, |is_full| *is_full == Some(1));
     for command in ["create /after data", "doctor"] {
         let (done, output) = cluster.try_command(0, command);
         assert!(

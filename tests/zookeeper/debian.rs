@@ -27,11 +27,11 @@ fn blocks(section: &str) -> Vec<String> {
 fn blocks_of(page: &str, section: &str) -> Vec<String> {
     let page = Page::read(&root().join(page)).expect("the page exists");
     let mut blocks = page.blocks();
-    blocks.retain(|it| {
-        let mark = it.not_run.as_deref().unwrap_or_default();
-        it.section == section && mark.ends_with(".rs follows it")
+    blocks.retain(|block| {
+        let mark = block.not_run.as_deref().unwrap_or_default();
+        block.section == section && mark.ends_with(".rs follows it")
     });
-    blocks.into_iter().map(|it| it.text).collect()
+    blocks.into_iter().map(|block| block.text).collect()
 }
 
 /// The script in a shell that reaches the member, and has its saved token.
@@ -67,7 +67,7 @@ impl Container {
         wait_until(
             "it serves",
             || self.attempt(srvr).1,
-            |it| it.contains("Mode: "),
+            |answer| answer.contains("Mode: "),
         )
     }
 
@@ -97,8 +97,8 @@ impl Container {
     #[track_caller]
     fn has(&self, names: &[&str]) {
         let listed = self.client("ls /");
-        let words = Vec::from_iter(listed.split(|it: char| !it.is_alphanumeric()));
-        assert!(names.iter().all(|it| words.contains(it)), "{listed}");
+        let words = Vec::from_iter(listed.split(|letter: char| !letter.is_alphanumeric()));
+        assert!(names.iter().all(|name| words.contains(name)), "{listed}");
     }
 
     /// Types the blocks of a section, and returns what they print.
@@ -257,8 +257,8 @@ fn a_member_of_an_earlier_swap_is_warned_and_moved() {
              otterkeeper serve --config {old} --backup-keep 3"
     ));
     let doctor = || machine.attempt("otterkeeper doctor").1;
-    wait_until("doctor warns", doctor, |it| {
-        it.contains("is the leader") && it.contains(&format!("would delete {MANUALS_DIR}"))
+    wait_until("doctor warns", doctor, |report| {
+        report.contains("is the leader") && report.contains(&format!("would delete {MANUALS_DIR}"))
     });
     machine.create("swapped");
 

@@ -323,7 +323,7 @@ fn a_client_address_is_published_only_if_the_server_listens_there() {
             .lines()
             .find_map(|line| line.strip_prefix("zk-config-entry = "));
         assert_eq!(
-            entry.map(|it| it.trim_matches('"')),
+            entry.map(|entry| entry.trim_matches('"')),
             expected,
             "{clients} {flag:?}"
         );

@@ -180,7 +180,7 @@ fn a_majority_without_data_needs_an_import_by_hand() {
     wait_until(
         "both are added",
         || (add(), serves(1) && serves(2)),
-        |it| it.1,
+        |outcome| outcome.1,
     );
     assert_eq!(site.znodes(1), ["a"]);
 }

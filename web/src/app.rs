@@ -147,7 +147,7 @@ impl Component for App {
 
     fn rendered(&mut self, _ctx: &Context<Self>, _is_first: bool) {
         let title = title(&self.handle.read());
-        if let Some(document) = dom::document().filter(|it| it.title() != title) {
+        if let Some(document) = dom::document().filter(|document| document.title() != title) {
             document.set_title(&title);
         }
     }
@@ -278,9 +278,9 @@ fn connect(handle: &ModelHandle) {
 /// The name of the browser's tab, and of its entry in the history.
 fn title(model: &Model) -> String {
     let (course, words) = (&model.course, &model.words);
-    let lesson = course.lesson.as_ref().map(|it| words.get(&it.key()));
-    let board = course.attempt.as_ref().map(|it| it.board).or(model.scene());
-    match lesson.or(board.map(|it| words.get(it.key()))) {
+    let lesson = course.lesson.as_ref().map(|progress| words.get(&progress.key()));
+    let board = course.attempt.as_ref().map(|attempt| attempt.board).or(model.scene());
+    match lesson.or(board.map(|board| words.get(board.key()))) {
         _ if model.is_real() => "Otterkeeper".into(),
         Some(name) => format!("{name} \u{b7} Otterkeeper"),
         None => words.get("title"),

@@ -137,7 +137,7 @@ fn set_modes(root: &Path) -> Result<()> {
         for folder in path
             .ancestors()
             .skip(1)
-            .take_while(|it| it.starts_with(root))
+            .take_while(|ancestor| ancestor.starts_with(root))
         {
             fs::set_permissions(folder, fs::Permissions::from_mode(0o755))?;
         }

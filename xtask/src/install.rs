@@ -217,7 +217,7 @@ fn node_from(major: u32) -> Result<PathBuf> {
         Command::new(node)
             .args(["-e", &probe])
             .status()
-            .is_ok_and(|it| it.success())
+            .is_ok_and(|status| status.success())
     };
     if let Some(node) = ["node".into(), folder.join("bin/node")]
         .into_iter()

@@ -80,7 +80,7 @@ fn libraries(package: &str, target: &str) -> Result<Vec<Value>> {
     // The tree has a path after each of our own crates, so they do not match.
     Ok(all
         .iter()
-        .filter(|it| linked.contains(&*name(it)))
+        .filter(|package| linked.contains(&*name(package)))
         .cloned()
         .collect())
 }
@@ -109,7 +109,7 @@ fn licence_files(library: &Value) -> Result<Vec<PathBuf>> {
 }
 
 fn offers_apache(licence: &str) -> bool {
-    !licence.contains(" AND ") && licence.split([' ', '/']).any(|it| it == "Apache-2.0")
+    !licence.contains(" AND ") && licence.split([' ', '/']).any(|word| word == "Apache-2.0")
 }
 
 fn cargo(arguments: &[&str]) -> Result<String> {

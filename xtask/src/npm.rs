@@ -170,7 +170,7 @@ mod tests {
         let targets = readme.split("](").skip(1);
         targets
             .map(|rest| rest.split(')').next().unwrap().to_owned())
-            .filter(|it| it.starts_with(REPOSITORY) || !it.starts_with('#') && !it.contains("://"))
+            .filter(|target| target.starts_with(REPOSITORY) || !target.starts_with('#') && !target.contains("://"))
             .collect()
     }
 

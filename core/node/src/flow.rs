@@ -105,7 +105,7 @@ impl Limits {
     /// These limits under a memory budget whose buffers may use `share`, if one is enforced.
     #[must_use]
     pub fn within(mut self, share: Option<u64>) -> Self {
-        self.allowance = share.map(|it| usize::try_from(it / 4).unwrap_or(usize::MAX));
+        self.allowance = share.map(|share| usize::try_from(share / 4).unwrap_or(usize::MAX));
         if let Some(allowance) = self.allowance {
             // As for `unsent`: one client cannot exceed it just by asking for much.
             self.unanswered = self.unanswered.min(allowance / 2).max(1);

@@ -243,7 +243,7 @@ impl Lifecycle {
 
     #[must_use]
     pub fn cluster(&self) -> Option<Uid> {
-        self.record.history().map(|it| it.cluster.id)
+        self.record.history().map(|history| history.cluster.id)
     }
 
     fn emit(&mut self, output: Output) {

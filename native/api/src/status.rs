@@ -352,9 +352,9 @@ mod tests {
     fn the_manual_lists_every_kind_of_warning() {
         let page = include_str!("../../../docs/http.md");
         let mut sections = page.split("\n## ");
-        let section = sections.find(|it| it.starts_with("Warnings")).unwrap();
-        let rows = section.lines().skip_while(|it| !it.starts_with("|---"));
-        let kinds = rows.filter_map(|it| it.strip_prefix("| `")?.split('`').next());
+        let section = sections.find(|section| section.starts_with("Warnings")).unwrap();
+        let rows = section.lines().skip_while(|line| !line.starts_with("|---"));
+        let kinds = rows.filter_map(|row| row.strip_prefix("| `")?.split('`').next());
         assert_eq!(Vec::from_iter(kinds), Warning::KINDS);
     }
 }

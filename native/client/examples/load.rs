@@ -16,13 +16,13 @@ static DONE: AtomicU64 = AtomicU64::new(0);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let args: Vec<&'static str> = std::env::args().map(|it| &*it.leak()).collect();
+    let args: Vec<&'static str> = std::env::args().map(|argument| &*argument.leak()).collect();
     let [_, servers, path, kind, ref numbers @ ..] = args[..] else {
         return Err("usage: load SERVERS PATH KIND CLIENTS [WORKERS BACKLOG]".into());
     };
     let numbers: Vec<usize> = numbers
         .iter()
-        .map(|it| it.parse())
+        .map(|number| number.parse())
         .collect::<Result<_, _>>()?;
     let servers: Vec<&str> = servers.split(',').collect();
     let mut clients = Vec::new();

@@ -96,9 +96,9 @@ impl LeaderWatch {
     pub async fn next(&mut self) -> Result<Option<Leader>, ClientError> {
         let znode = self.watcher.next().await?;
         let znode = znode.map_err(|error| ClientError::Refused(error, self.path.clone()))?;
-        Ok(znode.map(|it| Leader {
-            name: String::from_utf8_lossy(&it.data).into_owned(),
-            token: it.token,
+        Ok(znode.map(|znode| Leader {
+            name: String::from_utf8_lossy(&znode.data).into_owned(),
+            token: znode.token,
         }))
     }
 }

@@ -207,7 +207,7 @@ impl Task {
                 }
                 // A quiet session has no events that would remove them.
                 if self.listeners.len() == self.listeners.capacity() {
-                    self.listeners.retain(|it| !it.is_closed());
+                    self.listeners.retain(|listener| !listener.is_closed());
                 }
                 self.listeners.push(listener);
             }

@@ -121,7 +121,7 @@ pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings.extend(
         answers
             .iter()
-            .filter_map(|(server, it)| Some(relayed(server, it.as_ref().ok()?.relayed.as_ref()?))),
+            .filter_map(|(server, answer)| Some(relayed(server, answer.as_ref().ok()?.relayed.as_ref()?))),
     );
     findings
 }
@@ -216,7 +216,7 @@ fn outage(
 fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Finding> {
     let level = leader.feature_level?;
     let newest = |member: &Member| {
-        let (_, status) = running.iter().find(|(_, it)| it.id == Some(member.id))?;
+        let (_, status) = running.iter().find(|(_, status)| status.id == Some(member.id))?;
         status.newest_feature_level
     };
     let newest = leader.members.iter().map(newest).min()??;
@@ -283,7 +283,7 @@ fn missing_logins(running: &[(&String, &Status)]) -> Option<Finding> {
 
 /// Who may write `/zookeeper/config`, and so change the members or administer the cluster.
 fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
-    let mut lists = running.iter().map(|(_, it)| &it.config_writers);
+    let mut lists = running.iter().map(|(_, status)| &status.config_writers);
     let writers = lists.find(|list| !list.is_empty())?.join(", ");
     let text = format!(
         "/zookeeper/config, which names administrators, can be changed by {writers}: unless you \
@@ -321,12 +321,12 @@ fn largest_subtrees(status: &Status) -> Option<Finding> {
         .memory
         .as_ref()
         .filter(|memory| memory.is_nearly_full())?;
-    let all = Vec::from_iter(memory.largest_subtrees.iter().map(|it| {
+    let all = Vec::from_iter(memory.largest_subtrees.iter().map(|subtree| {
         format!(
             "{} ({} in {} znodes)",
-            it.path,
-            HumanBytes(it.bytes),
-            it.znodes
+            subtree.path,
+            HumanBytes(subtree.bytes),
+            subtree.znodes
         )
     }));
     let text = if all.is_empty() {

@@ -376,7 +376,7 @@ impl LifecycleDriver {
         budget.is_enforced |= lifecycle
             .record()
             .history()
-            .is_some_and(|it| it.limits_memory);
+            .is_some_and(|history| history.limits_memory);
         budget
     }
 

@@ -235,7 +235,7 @@ impl Network for Shared {
     }
 
     fn disconnect(&self) {
-        self.peers.borrow().values().for_each(|it| it.disconnect());
+        self.peers.borrow().values().for_each(|peer| peer.disconnect());
     }
 }
 

@@ -192,7 +192,7 @@ impl Security {
     pub(crate) fn is_admin_token(&self, given: &[u8]) -> bool {
         // Comparing hashes takes no longer for a token that begins in the right way.
         let mut tokens = self.admin_token.iter().chain(&self.other_admin_tokens);
-        tokens.any(|it| Sha256::digest(it.text()) == Sha256::digest(given.trim_ascii()))
+        tokens.any(|token| Sha256::digest(token.text()) == Sha256::digest(given.trim_ascii()))
     }
 
     /// Whether connections between members may do without TLS.

@@ -60,14 +60,14 @@ impl Settings {
             .with_context(|| format!("the settings in {} cannot be read", path.display()))?;
         let mut file = parse(&text)
             .with_context(|| format!("the settings in {} are not valid", path.display()))?;
-        let conflicts = SETTINGS.iter().filter(|it| {
+        let conflicts = SETTINGS.iter().filter(|setting| {
             self.0
-                .get(it.name)
-                .zip(file.0.get(it.name))
-                .is_some_and(|(a, b)| !it.is_same(a, b))
+                .get(setting.name)
+                .zip(file.0.get(setting.name))
+                .is_some_and(|(a, b)| !setting.is_same(a, b))
         });
         let conflicts =
-            Vec::from_iter(conflicts.map(|it| format!("--{} or {}", it.name, it.variable())));
+            Vec::from_iter(conflicts.map(|setting| format!("--{} or {}", setting.name, setting.variable())));
         if file.is_pinned() && !conflicts.is_empty() {
             bail!(
                 "the settings in {} are pinned, but these contradict them:\n  {}\n\
@@ -88,7 +88,7 @@ impl Settings {
     /// The limit on a request, regardless of whether the other settings are complete.
     pub fn request_bytes(&self) -> u32 {
         let given = self.given("request-bytes");
-        let given = given.and_then(|it| parse_size::parse_size(it).ok()?.try_into().ok());
+        let given = given.and_then(|text| parse_size::parse_size(text).ok()?.try_into().ok());
         given.unwrap_or_else(|| Setup::new().node.request_bytes)
     }
 
@@ -200,7 +200,7 @@ impl Settings {
 #[must_use]
 pub fn memory_warning(settings: &Settings, tree: &Tree) -> Option<String> {
     let given = settings.given("memory-bytes");
-    let given = given.and_then(|it| parse_size::parse_size(it).ok());
+    let given = given.and_then(|text| parse_size::parse_size(text).ok());
     budget::excess(given, tree.counted_bytes())
 }
 
@@ -326,7 +326,7 @@ fn type_name(value: &Value) -> &'static str {
 impl clap::Args for Settings {
     fn augment_args(command: Command) -> Command {
         command.args(table::GROUPS.iter().flat_map(|(heading, settings)| {
-            settings.iter().map(|it| arg(it).help_heading(*heading))
+            settings.iter().map(|setting| arg(setting).help_heading(*heading))
         }))
     }
 
@@ -611,7 +611,7 @@ mod tests {
             let settings = parse(&format!("id = 1\ndata = 'd'\nmemory-bytes = {value}"))?;
             parse(&settings.to_toml())?
                 .into_setup()
-                .map(|it| it.memory_bytes)
+                .map(|setup| setup.memory_bytes)
         };
         for (value, bytes) in [
             ("0", 0),

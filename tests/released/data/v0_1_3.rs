@@ -106,7 +106,7 @@ fn a_pending_change_completes_and_a_revoked_session_stays_revoked() {
     cluster.run(3);
     wait_for_state(&cluster, 0, "removed");
     let role = || get(&cluster, 3, "/api/v1/members/4")["role"].take();
-    wait_until("member 4 votes", role, |it| it == "voter");
+    wait_until("member 4 votes", role, |role| role == "voter");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn a_pending_removal_waits_visibly_for_a_majority_and_can_be_cancelled() {
     wait_until(
         "doctor names the obstacle",
         || String::from_utf8(doctor()).unwrap(),
-        |it| it.contains("the leader cannot reach member 3"),
+        |report| report.contains("the leader cannot reach member 3"),
     );
     run(&cluster, 0, "cluster cancel 1");
     run(&cluster, 0, "create /after");
@@ -189,7 +189,7 @@ fn a_yield_lasts_until_its_own_cluster_id_undoes_it() {
     let id = || get(&cluster, 0, "/api/v1/status")["cluster"].take();
     let id = wait_until("it names its cluster", id, Value::is_string);
     cluster.stop(0);
-    cluster.run_with(0, |it| it.args(["--cluster-id", id.as_str().unwrap()]));
+    cluster.run_with(0, |command| command.args(["--cluster-id", id.as_str().unwrap()]));
     run(&cluster, 0, "set /stray kept");
     wait_for_level(&cluster, 0, LEVEL);
 }

@@ -51,7 +51,7 @@ fn an_old_copy_and_a_recovered_member_remember_what_they_are() {
     let advice = get(&cluster, 2, "/api/v1/status")["lifecycle"]["waits_for"].take();
     let entry = advice.as_str().unwrap().rsplit(' ').next().unwrap();
     cluster.stop(2);
-    cluster.run_with(2, |it| it.args(["--forget-old-copy", entry]));
+    cluster.run_with(2, |command| command.args(["--forget-old-copy", entry]));
     wait_for_state(&cluster, 2, "member");
 
     cluster.run(0);

@@ -70,7 +70,7 @@ fn settings_for_the_service_import_the_data_once() {
     let read = wait_for_success(&["get", "/app", "--server", &http]);
     assert_eq!(read.stdout.trim_ascii(), b"kept");
     assert!(word(&zk, "stat").contains("not in the whitelist"));
-    wait_until("the permit is spent", || permit.exists(), |it| !it);
+    wait_until("the permit is spent", || permit.exists(), |exists| !exists);
 
     drop(server);
     fs::remove_dir_all(state.join("data")).unwrap();

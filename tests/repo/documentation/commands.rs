@@ -138,13 +138,13 @@ asyncio.run(main())";
     };";
     let page = pages()
         .into_iter()
-        .find(|it| it.name().ends_with("websocket.md"))
+        .find(|page| page.name().ends_with("websocket.md"))
         .expect("it exists");
     for (language, main, probe) in [
         ("python", "async def main", PYTHON),
         ("js", "ws.onopen", JAVASCRIPT),
     ] {
-        let sample = page.blocks().into_iter().find(|it| it.language == language);
+        let sample = page.blocks().into_iter().find(|block| block.language == language);
         let (mut sample, reader) = (sample.expect("there is a sample"), Reader::new());
         sample
             .text

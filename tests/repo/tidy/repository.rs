@@ -54,7 +54,7 @@ impl Repository {
             .workspace
             .packages
             .iter()
-            .map(|it| Path::new(&it.folder));
+            .map(|package| Path::new(&package.folder));
         let folders = folders.filter(|own| own.starts_with(folder));
         let roots: Vec<_> = folders.map(|own| own.join("src")).collect();
         let is_below = |source: &&Source| {

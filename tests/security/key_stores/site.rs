@@ -75,7 +75,7 @@ impl Site {
         let latin1: Vec<u8> = self
             .fill(&text)
             .chars()
-            .map(|it| it.try_into().unwrap())
+            .map(|letter| letter.try_into().unwrap())
             .collect();
         fs::write(self.path(&format!("{id}.cfg")), latin1).unwrap();
     }

@@ -28,8 +28,8 @@ fn deep_pipelines_get_their_replies_but_a_client_that_does_not_read_expires() {
     // The member then tolerates the stall.
     let mut cluster = Cluster::prepare(1, &["--election-min-ms=4000"]);
     let switch = cluster.folder().join("disk");
-    cluster.run_with(0, |it| {
-        it.env("LD_PRELOAD", library)
+    cluster.run_with(0, |command| {
+        command.env("LD_PRELOAD", library)
             .env("OTTERKEEPER_DISK", &switch)
     });
     cluster.wait_all();
@@ -64,15 +64,15 @@ fn deep_pipelines_get_their_replies_but_a_client_that_does_not_read_expires() {
             let set = r#"{"id":2,"op":"set","path":"/a","data":null}"#;
             (0..WRITES).for_each(|_| socket.send(set.into()).unwrap());
             let frames = core::iter::from_fn(|| socket.read().ok());
-            let replies = frames.filter(|it| it.to_string().contains("mzxid"));
+            let replies = frames.filter(|frame| frame.to_string().contains("mzxid"));
             assert_eq!(replies.take(WRITES).count(), WRITES, "on the WebSocket");
         });
         // A lease lasts half the session's timeout, from a report that may be 500 ms late.
         sleep(Duration::from_millis(3_000));
         std::fs::write(&switch, "healthy").unwrap();
-        let replies = core::iter::from_fn(|| wire.frame()).filter(|it| error_of(it) == Some(0));
+        let replies = core::iter::from_fn(|| wire.frame()).filter(|frame| error_of(frame) == Some(0));
         assert_eq!(replies.take(WRITES).count(), WRITES);
     });
     let error = || ask(&mut observer, GET_DATA, &get);
-    wait_until("the lock is released", error, |it| *it == Some(NO_NODE));
+    wait_until("the lock is released", error, |error| *error == Some(NO_NODE));
 }

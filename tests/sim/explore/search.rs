@@ -85,7 +85,7 @@ impl Search {
                 self.states.insert(sim.nodes().map(fingerprint).collect());
                 for actions in schedule.deviations(self.requests) {
                     let mut other = schedule.clone();
-                    actions.iter().for_each(|it| other.sim.intervene(it));
+                    actions.iter().for_each(|action| other.sim.intervene(action));
                     self.branch(other, Bound { deviations, window })
                         .map_err(|rest| describe(&schedule.sim, &actions) + &rest)?;
                 }
@@ -102,13 +102,13 @@ impl Search {
 impl Schedule {
     fn deviations(&self, requests: &[&str]) -> Vec<Vec<SimAction>> {
         let (sim, mut all) = (&self.sim, Vec::new());
-        let next = sim.packets().min_by_key(|it| (it.arrives, it.id));
-        let is_next = |it: &&Packet| Some(it.arrives) == sim.next_event() && is_raft(it);
-        if let Some(flight) = next.filter(is_next).map(|it| it.id) {
+        let next = sim.packets().min_by_key(|packet| (packet.arrives, packet.id));
+        let is_next = |packet: &&Packet| Some(packet.arrives) == sim.next_event() && is_raft(packet);
+        if let Some(flight) = next.filter(is_next).map(|packet| packet.id) {
             all.push(vec![SimAction::DropFlight(flight)]);
             all.push(vec![SimAction::DelayFlight { flight, by: HELD }]);
         }
-        all.extend(self.held().map(|it| vec![SimAction::DeliverFlight(it)]));
+        all.extend(self.held().map(|flight| vec![SimAction::DeliverFlight(flight)]));
         for view in self.touched.iter().filter_map(|id| sim.node(*id)) {
             let node = view.id();
             let crash = SimAction::Crash { node, keep: 0 };
@@ -120,7 +120,7 @@ impl Schedule {
             }
             if sim
                 .disk(node)
-                .is_some_and(|it| it.waiting > 0 && !it.frozen)
+                .is_some_and(|disk| disk.waiting > 0 && !disk.frozen)
             {
                 all.push(vec![SimAction::FreezeDisk(node)]);
             }
@@ -132,8 +132,8 @@ impl Schedule {
     }
 
     fn held(&self) -> impl Iterator<Item = FlightId> {
-        let is_held = |it: &&Packet| is_raft(it) && it.arrives > self.sim.now() + LATE;
-        self.sim.packets().filter(is_held).map(|it| it.id)
+        let is_held = |packet: &&Packet| is_raft(packet) && packet.arrives > self.sim.now() + LATE;
+        self.sim.packets().filter(is_held).map(|packet| packet.id)
     }
 
     fn step(&mut self) -> Outcome {
@@ -188,7 +188,7 @@ impl Schedule {
         }
         self.check()?;
         let failure = recover(&mut self.sim);
-        failure.map_or(Ok(()), |it| Err(format!("{}: {}", it.name, it.text)))
+        failure.map_or(Ok(()), |failure| Err(format!("{}: {}", failure.name, failure.text)))
     }
 
     fn check(&mut self) -> Outcome {
@@ -196,11 +196,11 @@ impl Schedule {
             return Err(format!("{}: {}", first.property.name(), first.seen));
         }
         let views = || self.sim.nodes().filter_map(|id| self.sim.node(id));
-        let commits = views().filter_map(|it| Some(it.entry(it.commit())?.id));
-        let latest = commits.chain([self.committed]).max_by_key(|it| it.index);
+        let commits = views().filter_map(|view| Some(view.entry(view.commit())?.id));
+        let latest = commits.chain([self.committed]).max_by_key(|id| id.index);
         self.committed = latest.unwrap_or_default();
         // The simulator notices a lost entry only once a member without it has won.
-        match views().find(|it| lacks(*it, self.committed) && could_win(*it, &self.sim)) {
+        match views().find(|view| lacks(*view, self.committed) && could_win(*view, &self.sim)) {
             None => Ok(()),
             Some(view) => Err(format!(
                 "leader-completeness: member {} lacks the committed entry {}, and could be elected",
@@ -216,17 +216,17 @@ fn is_raft(packet: &Packet) -> bool {
 }
 
 fn lacks(view: View<'_>, entry: LogId) -> bool {
-    entry.index >= view.first_index() && view.entry(entry.index).map(|it| it.id) != Some(entry)
+    entry.index >= view.first_index() && view.entry(entry.index).map(|own| own.id) != Some(entry)
 }
 
 /// Whether a quorum of running members would find this one's log as up to date as their own.
 fn could_win(candidate: View<'_>, sim: &Sim) -> bool {
-    let (members, rank) = (candidate.configuration(), |it: LogId| (it.term, it.index));
+    let (members, rank) = (candidate.configuration(), |last: LogId| (last.term, last.index));
     let would_vote = |id: &NodeId| {
         sim.node(*id).is_some_and(|voter| {
             members
                 .member(*id)
-                .is_some_and(|it| it.replica == voter.replica())
+                .is_some_and(|member| member.replica == voter.replica())
                 && rank(voter.last()) <= rank(candidate.last())
         })
     };

@@ -191,7 +191,7 @@ fn catch_in_swarm(seed: u64, bug: Flaw) -> Option<String> {
         ..SeedOptions::default()
     };
     match run_caught(seed, &options) {
-        Ok(run) => run.failure.map(|it| format!("{}: {}", it.name, it.text)),
+        Ok(run) => run.failure.map(|failure| format!("{}: {}", failure.name, failure.text)),
         Err(panic) => Some(format!("panic: {panic}")),
     }
 }

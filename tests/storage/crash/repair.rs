@@ -167,7 +167,7 @@ fn the_last_byte_of_each_segment_that_a_start_reads_is_scanned() {
             };
             let extent = Extent::of(&wal);
             let generation = u64::from_str_radix(&bad[..16], 16).unwrap();
-            let found = extent.scan(open).pop().map(|it| it.generation);
+            let found = extent.scan(open).pop().map(|damage| damage.generation);
             let expected = extent.includes(generation).then_some(generation);
             assert_eq!(found, expected, "seed {seed}");
         }

@@ -330,7 +330,7 @@ fn a_batch_of_reads_may_exceed_the_request_limit_but_no_write() {
     client.expect([(get(FLAGS), "\\xf8")]);
     let paths = || (0..10_000).map(|key| format!("/{key:0120}"));
     client.expect([(
-        multi(22, paths().map(|it| get(&it))),
+        multi(22, paths().map(|path| get(&path))),
         &["4 NoNode"; 10_000].join(", "),
     )]);
     client.expect([(

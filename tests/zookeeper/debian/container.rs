@@ -55,8 +55,8 @@ impl Container {
 
     fn wait_for_boot(&self) {
         let state = || self.attempt("systemctl is-system-running").1;
-        wait_until("it has booted", state, |it| {
-            ["running", "degraded"].contains(&it.trim())
+        wait_until("it has booted", state, |state| {
+            ["running", "degraded"].contains(&state.trim())
         });
     }
 
@@ -65,7 +65,7 @@ impl Container {
         let pid = self.nspawn.id();
         let children = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).ok()?;
         let is_init = |child: &&str| {
-            fs::read_to_string(format!("/proc/{child}/comm")).is_ok_and(|it| it == "systemd\n")
+            fs::read_to_string(format!("/proc/{child}/comm")).is_ok_and(|name| name == "systemd\n")
         };
         children.split_whitespace().find(is_init).map(str::to_owned)
     }
@@ -139,7 +139,7 @@ fn boot(folder: &Path) -> Process {
 fn package() -> PathBuf {
     let folder = env::var_os("OTTERKEEPER_DIST").expect("the folder of the packages");
     let files = fs::read_dir(folder).expect("it exists").flatten();
-    let mut paths = files.map(|it| it.path());
-    let package = paths.find(|path| path.extension().is_some_and(|it| it == "deb"));
+    let mut paths = files.map(|entry| entry.path());
+    let package = paths.find(|path| path.extension().is_some_and(|extension| extension == "deb"));
     package.expect("there is a Debian package")
 }

@@ -59,7 +59,7 @@ fn start_mirror(
         .members
         .iter()
         .zip(doors)
-        .map(|(it, door)| it.server_line(&it.http, door));
+        .map(|(member, door)| member.server_line(&member.http, door));
     let from = folder.join("zoo.cfg");
     fs::write(&from, lines.collect::<String>()).expect("there is room");
     let http = free_address();

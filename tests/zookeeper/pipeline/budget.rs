@@ -136,7 +136,7 @@ fn a_herd_on_a_slow_link_loses_nobody() {
             });
         }
         let waiting = || metric(&member.http, WAITING);
-        wait_until("reads wait", waiting, |it| *it >= Some(10));
+        wait_until("reads wait", waiting, |waiting| *waiting >= Some(10));
         let unsent = metric(&member.http, r#"connection_bytes{kind="unsent"}"#);
         assert!(unsent.unwrap() <= 4 << 20);
     });
@@ -150,7 +150,7 @@ fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
     let mut socket = web_session(narrow(&member.http), &member.http);
     let _stalled = stalled_readers(&cluster, 10);
     let waiting = || metric(&member.http, WAITING);
-    wait_until("reads wait", waiting, |it| it.is_some_and(|it| it > 0));
+    wait_until("reads wait", waiting, |waiting| waiting.is_some_and(|count| count > 0));
 
     let exists = Jute::request(2, op::EXISTS, &quietly("/a").0).framed();
     let ping = Jute::request(-2, op::PING, &[]).framed();
@@ -226,7 +226,7 @@ fn stalled_requests_are_limited_and_make_room_for_others() {
         let _ = stream.write_all(most);
     }
     let waiting = || metric(&member.http, WAITING);
-    wait_until("requests wait", waiting, |it| *it >= Some(EACH as u64));
+    wait_until("requests wait", waiting, |waiting| *waiting >= Some(EACH as u64));
     let unfinished = metric(&member.http, r#"connection_bytes{kind="unfinished"}"#);
     assert!(unfinished.unwrap() <= 6 << 20);
 
@@ -309,7 +309,7 @@ fn requests_are_short_until_a_client_has_a_session_and_has_logged_in() {
     }
     let name = r#"connections_closed_total{reason="request_too_long"}"#;
     let closed = || metric(&member.http, name);
-    wait_until("all four are counted", closed, |it| *it == Some(4));
+    wait_until("all four are counted", closed, |closed| *closed == Some(4));
 
     // A client need not wait for the replies to its first requests.
     let login = Jute::default().int(0).text(b"digest").text(b"a:b");
@@ -388,5 +388,5 @@ fn idle_connections_count_towards_the_warning() {
     let idle: Vec<Client> = (0..450).map(|_| Client::new(&member.zk)).collect();
     assert!(status().contains("451 connections"), "{}", status());
     drop(idle);
-    wait_until("it ends", status, |it| !it.contains("tree_nearly_full"));
+    wait_until("it ends", status, |status| !status.contains("tree_nearly_full"));
 }

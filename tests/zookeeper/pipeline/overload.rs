@@ -95,7 +95,7 @@ fn a_backlog_is_not_sent_without_a_lease() {
     (0..EVENTS).for_each(|_| assert_eq!(writer.answer(op::SET_DATA).error, 0));
 
     let others = [1, 2].map(|number| cluster.process(number));
-    others.iter().for_each(|it| signal(*it, Signal::STOP));
+    others.iter().for_each(|pid| signal(*pid, Signal::STOP));
     // A lease lasts half the session's timeout.
     sleep(Duration::from_millis(2_100));
     let received = std::thread::scope(|scope| {
@@ -103,9 +103,9 @@ fn a_backlog_is_not_sent_without_a_lease() {
         let browsed = core::iter::from_fn(|| browser.read().ok()).count();
         [held.join().unwrap(), browsed]
     });
-    others.iter().for_each(|it| signal(*it, Signal::CONT));
+    others.iter().for_each(|pid| signal(*pid, Signal::CONT));
     // The sockets hold some.
-    assert!(received.iter().all(|it| *it < EVENTS / 4), "{received:?}");
+    assert!(received.iter().all(|count| *count < EVENTS / 4), "{received:?}");
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn long_lists_keep_their_place_among_replies_and_events() {
     let child = |number| create(&format!("/a/{number}"), None, OPEN, 0);
     for first in (0..CHILDREN).step_by(5_000) {
         let creates: Vec<_> = (first..first + 5_000)
-            .map(|it| (op::CREATE, child(it)))
+            .map(|number| (op::CREATE, child(number)))
             .collect();
         client.done(op::MULTI, &multi(&creates));
     }
@@ -132,7 +132,7 @@ fn long_lists_keep_their_place_among_replies_and_events() {
     let int = |frame: &[u8], at: usize| i32::from_be_bytes(frame[at..at + 4].try_into().unwrap());
     let xids: Vec<i32> = frames.iter().map(|frame| int(frame, 0)).collect();
     assert_eq!(xids, [&[1, 2, -1, 3].repeat(3)[..], &[4, 5]].concat());
-    let lists = frames.iter().filter(|it| [1, 4].contains(&int(it, 0)));
+    let lists = frames.iter().filter(|frame| [1, 4].contains(&int(frame, 0)));
     let counts: Vec<i64> = lists.map(|frame| int(frame, 16).into()).collect();
     assert_eq!(counts, [0, 1, 2, 3].map(|more| CHILDREN + more));
 }
@@ -217,14 +217,14 @@ fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
     let (door, absent) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.stop(absent);
     cluster.stop(door);
-    cluster.run_with(door, |it| it.arg("--request-bytes=67108864"));
+    cluster.run_with(door, |command| command.arg("--request-bytes=67108864"));
     cluster.wait(door);
     let data: Vec<u8> = (0..=250).collect::<Vec<u8>>().repeat(267_365);
     assert!((64 << 20) - data.len() < 1_000);
     let mut client = Client::new(&cluster.member(door).zk);
     client.done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
     let snapshots = || metric(&cluster.member(leader).http, "snapshot_seconds_count");
-    wait_until("the leader has a snapshot", snapshots, |it| Some(0) < *it);
+    wait_until("the leader has a snapshot", snapshots, |count| Some(0) < *count);
     cluster.kill(door);
     for number in [door, absent] {
         cluster.run(number);
@@ -254,7 +254,7 @@ fn a_slow_reader_on_a_websocket_keeps_its_session() {
     for request in [connect].into_iter().chain(gets) {
         socket.send(request.into()).unwrap();
     }
-    let replies = core::iter::from_fn(|| socket.read().ok()).filter(|it| data.len() < it.len());
+    let replies = core::iter::from_fn(|| socket.read().ok()).filter(|message| data.len() < message.len());
     // 100 kB a second, for longer than the session's timeout.
     let slowly =
         |(number, _): &(usize, _)| sleep(Duration::from_millis(500) * (*number < 13).into());
@@ -294,7 +294,7 @@ fn stalled_readers_share_one_allowance_and_keep_their_sessions() {
     // Each is far below `unsent-bytes`, but only a few fit into the allowance.
     let name = r#"connections_closed_total{reason="replies_not_taken"}"#;
     let closed = || metric(&member.http, name);
-    wait_until("most are closed", closed, |it| *it >= Some(2 * EACH - 10));
+    wait_until("most are closed", closed, |closed| *closed >= Some(2 * EACH - 10));
     assert_eq!(metric(&member.http, "sessions"), Some(2 * EACH + 1));
     bystander.done(
         op::SET_DATA,

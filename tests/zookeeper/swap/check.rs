@@ -44,7 +44,7 @@ fn write(site: &Site, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
 /// A copy of the first server's `zoo.cfg` without the lines that begin with `dropped`.
 fn variant(site: &Site, name: &str, dropped: &str, added: &str) -> PathBuf {
     let text = fs::read_to_string(site.cfg(1)).unwrap();
-    let kept = Vec::from_iter(text.lines().filter(|it| !it.starts_with(dropped)));
+    let kept = Vec::from_iter(text.lines().filter(|line| !line.starts_with(dropped)));
     write(site, name, format!("{}\n{added}\n", kept.join("\n")))
 }
 
@@ -117,7 +117,7 @@ impl Java {
     fn start(mut self) -> RunningJava {
         let process = Process::spawn(&mut self.command);
         let arguments = || fs::read(format!("/proc/{}/cmdline", process.id())).unwrap();
-        wait_until("it has started", arguments, |it| it.starts_with(b"java"));
+        wait_until("it has started", arguments, |arguments| arguments.starts_with(b"java"));
         let address = self.clients.local_addr().unwrap().to_string();
         let thread = spawn(move || {
             for mut client in self.clients.incoming().flatten() {
@@ -126,8 +126,8 @@ impl Java {
                 if &word == b"stop" {
                     return;
                 }
-                let answer = self.answers.iter().find(|it| it.0.as_bytes() == word);
-                let _ = client.write_all(answer.map_or("", |it| &it.1).as_bytes());
+                let answer = self.answers.iter().find(|answer| answer.0.as_bytes() == word);
+                let _ = client.write_all(answer.map_or("", |answer| &answer.1).as_bytes());
             }
         });
         RunningJava {
@@ -140,7 +140,7 @@ impl Java {
 
 impl Drop for RunningJava {
     fn drop(&mut self) {
-        let _ = TcpStream::connect(&self.address).and_then(|mut it| it.write_all(b"stop"));
+        let _ = TcpStream::connect(&self.address).and_then(|mut stream| stream.write_all(b"stop"));
         drop(self.thread.take().map(JoinHandle::join));
     }
 }
@@ -224,7 +224,7 @@ fn a_server_with_only_a_secure_port_is_asked_over_tls() {
     let site = site(1);
     let port = site.clients(1).replace("127.0.0.1:", "secureClientPort=");
     let text = fs::read_to_string(site.cfg(1)).unwrap();
-    let kept = text.lines().filter(|it| !it.starts_with("client"));
+    let kept = text.lines().filter(|line| !line.starts_with("client"));
     let kept = Vec::from_iter(kept).join("\n");
     let cfg = format!("{kept}\n{port}\nsecureClientPortAddress=127.0.0.1\n");
     let cfg = write(&site, "zoo.cfg", cfg);
@@ -288,7 +288,7 @@ fn argument_files_are_read_and_must_be_those_of_the_start() {
             let output = check(&cfg, &[]).output().unwrap().stderr;
             String::from_utf8(output).unwrap()
         };
-        wait_until("the edit is noticed", refusal, |it| it.contains(doubt));
+        wait_until("the edit is noticed", refusal, |refusal| refusal.contains(doubt));
     }
     fs::remove_file(options).unwrap();
     fails(save("second", &[]), "options cannot be read");
@@ -346,7 +346,7 @@ fn the_verdict_is_whole_and_its_names_stay_text() {
     let cfg = variant(&site, "long", "#", differing);
     let ignore = "--zoo-cfg-ignore=skipACL";
     let output = passes(check(&cfg, &[ignore]), "jute.maxbuffer takes effect");
-    let comments = output.lines().filter(|it| it.starts_with('#')).count();
+    let comments = output.lines().filter(|line| line.starts_with('#')).count();
     assert!(comments > 15 && !output.contains("skipACL"), "{output}");
     passes(check(&cfg, &[ignore, "--verbose"]), "skipACL is ignored");
 
@@ -403,8 +403,8 @@ fn root_saves_for_zookeepers_user() {
         let file = cfg.with_file_name(name).display().to_string();
         let flags = ["--sasl-user=ann:hush", "--save", &file];
         passes(check(&cfg, &flags), "saved:");
-        let files = [format!("{file}.sasl-user"), file].map(|it| fs::metadata(it).unwrap());
-        files.map(|it| (it.uid(), it.gid(), it.mode() & 0o777))
+        let files = [format!("{file}.sasl-user"), file].map(|path| fs::metadata(path).unwrap());
+        files.map(|metadata| (metadata.uid(), metadata.gid(), metadata.mode() & 0o777))
     };
     let user = Some(STRANGER);
     if chown(cfg.with_file_name("data"), user, user).is_err() {

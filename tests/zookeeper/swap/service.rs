@@ -92,7 +92,7 @@ impl Site {
 
     fn own_files(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(self.path(1, "etc/otterkeeper")).expect("it is installed");
-        entries.flatten().map(|it| it.path()).collect()
+        entries.flatten().map(|entry| entry.path()).collect()
     }
 }
 
@@ -119,7 +119,7 @@ fn after_the_import_the_service_needs_nothing_of_zookeepers() {
     let saved = fs::read_to_string(site.path(1, SETTINGS)).unwrap();
     for line in saved
         .lines()
-        .filter(|it| it.contains("\"/") || it.contains("@/"))
+        .filter(|line| line.contains("\"/") || line.contains("@/"))
     {
         let is_own = line.contains("/etc/otterkeeper/") || line.contains(STATE);
         assert!(is_own || line.starts_with("zookeeper-"), "{line}");
@@ -264,7 +264,7 @@ fn the_check_reports_a_move_to_another_file_system() {
     let site = Site::new(1, 0);
     let device = |path: &Path| path.metadata().unwrap().dev();
     let other = tempfile::tempdir_in("/dev/shm").ok();
-    let Some(other) = other.filter(|it| device(it.path()) != device(&site.cfg(1))) else {
+    let Some(other) = other.filter(|folder| device(folder.path()) != device(&site.cfg(1))) else {
         return otterkeeper_tests::process::skip("this machine has no second file system");
     };
     fs::remove_dir_all(site.path(1, "logs")).unwrap();

@@ -154,7 +154,7 @@ impl SharedRun {
         };
         let version = u8::try_from(number("v")?)
             .ok()
-            .filter(|it| (1..=VERSION).contains(it));
+            .filter(|version| (1..=VERSION).contains(version));
         let version = version.ok_or(OpenError::Version)?;
         let interventions = match find("i") {
             None | Some("") => Vec::new(),

@@ -55,7 +55,7 @@ pub(crate) fn place(model: &Model) -> String {
         .filter(|_| model.shows_tree() && !model.is_touched())
     {
         // Rewriting the address that opened the scene would trap the browser's Back button.
-        let is_first = boards::scenes().take(1).any(|it| it.key() == scene.key());
+        let is_first = boards::scenes().take(1).any(|first| first.key() == scene.key());
         let name = format!("{TREE}/{}", scene.name());
         return if is_first && head(&fragment()) != name {
             TREE.to_owned()
@@ -84,7 +84,7 @@ pub(crate) fn place(model: &Model) -> String {
 pub(crate) fn head(place: &str) -> String {
     // The challenges with a planted bug were released under the addresses of lessons.
     if let ["#", "rule" | "learn", name, ..] = Vec::from_iter(place.split(['/', '?']))[..]
-        && boards::challenges().any(|it| it.is_rule() && it.name() == name)
+        && boards::challenges().any(|board| board.is_rule() && board.name() == name)
     {
         return format!("#/challenge/{name}");
     }

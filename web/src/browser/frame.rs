@@ -73,7 +73,7 @@ fn request(closure: &Next) {
 
 /// Tells the model how much room the stage and the logs have, if the page has a stage.
 fn measure(handle: &ModelHandle) {
-    let size = |id| element(id).map(|it| at(it.client_width().into(), it.client_height().into()));
+    let size = |id| element(id).map(|element| at(element.client_width().into(), element.client_height().into()));
     let Some(frame) = size("stage-frame") else {
         return;
     };
@@ -88,8 +88,8 @@ fn measure(handle: &ModelHandle) {
     });
     let known = handle.read().ui.log_width;
     let log_width = size("logs")
-        .map(|it| it.x as usize)
-        .filter(|it| *it > 0)
+        .map(|size| size.x as usize)
+        .filter(|width| *width > 0)
         .or(known);
     if (aspect, room, log_width) != (handle.read().stage.aspect, handle.read().stage.room, known) {
         handle.write().ui.log_width = log_width;

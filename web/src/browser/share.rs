@@ -199,7 +199,7 @@ fn open_board(model: &mut Model, place: &str) -> Option<bool> {
 fn learn(model: &mut Model, place: &str) {
     let mut parts = place.split(['/', '?']);
     let name = parts.next().unwrap_or_default();
-    let step = parts.next().and_then(|it| it.parse::<usize>().ok());
+    let step = parts.next().and_then(|step| step.parse::<usize>().ok());
     if !model.teach(name, step.unwrap_or(1).saturating_sub(1)) {
         return model.refuse(OpenError::Lesson);
     }

@@ -20,16 +20,16 @@ pub(crate) fn Lesson(props: &PanelProps) -> Html {
     // The button that opened a lesson, or opened or solved a challenge, is gone, and would take the
     // keyboard's focus with it. An embed that is still loading must not take it from its host.
     let course = &model.course;
-    let lesson = course.lesson.as_ref().map(|it| it.number);
+    let lesson = course.lesson.as_ref().map(|progress| progress.number);
     let attempt = course
         .attempt
         .as_ref()
-        .map(|it| (it.board.key(), it.takes_moves()));
+        .map(|attempt| (attempt.board.key(), attempt.takes_moves()));
     let is_embedded = model.ui.embedded;
     use_effect_with((lesson, attempt), move |(_, attempt)| {
-        let is_kept = dom::focused().is_some_and(|it| it.id() == MAIN_BUTTON) && attempt.is_none();
+        let is_kept = dom::focused().is_some_and(|element| element.id() == MAIN_BUTTON) && attempt.is_none();
         let is_active =
-            !is_embedded || dom::document().is_some_and(|it| it.has_focus() == Ok(true));
+            !is_embedded || dom::document().is_some_and(|document| document.has_focus() == Ok(true));
         if is_active && !is_kept {
             dom::focus(if attempt.is_some() {
                 "challenge"

@@ -53,7 +53,7 @@ fn is_snap(program: &Path) -> bool {
     let mut script = String::new();
     let read = File::open(program).and_then(|file| file.take(1 << 16).read_to_string(&mut script));
     read.is_ok() && script.contains("/snap/bin/chromium")
-        || program.canonicalize().is_ok_and(|it| it.ends_with("snap"))
+        || program.canonicalize().is_ok_and(|path| path.ends_with("snap"))
 }
 
 #[cfg(test)]
@@ -64,7 +64,7 @@ mod tests {
     fn a_snap_is_the_last_choice() {
         let folder = tempfile::tempdir().unwrap();
         let [snap, link, script, chrome] =
-            ["snap", "link", "script", "chrome"].map(|it| folder.path().join(it));
+            ["snap", "link", "script", "chrome"].map(|name| folder.path().join(name));
         fs::write(&snap, "").unwrap();
         std::os::unix::fs::symlink(&snap, &link).unwrap();
         fs::write(&script, "#!/bin/sh\nexec /snap/bin/chromium").unwrap();

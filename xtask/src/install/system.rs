@@ -78,7 +78,7 @@ pub(crate) const NODE: Need = Need {
 };
 
 pub(super) fn has_node() -> bool {
-    has("npm") && output("node", &["--version"]).is_some_and(|it| is_usable_node(&it))
+    has("npm") && output("node", &["--version"]).is_some_and(|version| is_usable_node(&version))
 }
 
 /// The JUnit reporter arrived in 18.19 and 20.8, and ESLint needs 20.9 or 21.1.
@@ -116,7 +116,7 @@ pub(crate) const KOREAN_FONT: Need = Need {
     name: "a Korean font",
     is_met: || {
         cfg!(target_os = "macos")
-            || output("fc-list", &[":lang=ko"]).is_some_and(|it| !it.is_empty())
+            || output("fc-list", &[":lang=ko"]).is_some_and(|fonts| !fonts.is_empty())
     },
     packages: [
         "fontconfig fonts-noto-cjk",
@@ -127,7 +127,7 @@ pub(crate) const KOREAN_FONT: Need = Need {
 
 pub(crate) const OPENSSL: Need = Need {
     name: "OpenSSL 3 or later",
-    is_met: || output("openssl", &["version"]).is_some_and(|it| is_usable_openssl(&it)),
+    is_met: || output("openssl", &["version"]).is_some_and(|version| is_usable_openssl(&version)),
     packages: ["openssl"; 3],
 };
 
@@ -137,7 +137,7 @@ fn is_usable_openssl(version: &str) -> bool {
 }
 
 fn major_and_minor(version: &str) -> Option<(u32, u32)> {
-    let mut numbers = version.split('.').map(|it| it.parse().ok());
+    let mut numbers = version.split('.').map(|number| number.parse().ok());
     Some((numbers.next()??, numbers.next()??))
 }
 
@@ -205,7 +205,7 @@ pub(crate) const JETTY: Need = Need {
     is_met: || {
         ["jetty9-server", "jackson-databind"]
             .iter()
-            .all(|it| std::path::Path::new(&format!("/usr/share/java/{it}.jar")).exists())
+            .all(|library| std::path::Path::new(&format!("/usr/share/java/{library}.jar")).exists())
     },
     packages: ["libjetty9-java libjackson2-databind-java", "", ""],
 };
@@ -271,7 +271,7 @@ pub(crate) fn require(needs: &[Need]) -> Result<()> {
 /// The needs that are not met, each once.
 pub(crate) fn unmet(needs: &[Need]) -> Vec<Need> {
     let needs = BTreeMap::from_iter(needs.iter().map(|need| (need.name, *need)));
-    needs.into_values().filter(|it| !(it.is_met)()).collect()
+    needs.into_values().filter(|package| !(package.is_met)()).collect()
 }
 
 /// Makes sure that `cargo VERB` exists, which is rustup's `component`.

@@ -69,7 +69,7 @@ pub(super) fn join_styles(page: &Path) -> Result<()> {
     let (mut html, mut styles, mut first) = (String::new(), String::new(), None);
     for line in fs::read_to_string(&index)?.split_inclusive('\n') {
         let link = line.strip_prefix("<link rel=\"stylesheet\" href=\"");
-        if let Some(name) = link.and_then(|it| it.trim_end().strip_suffix("\">")) {
+        if let Some(name) = link.and_then(|link| link.trim_end().strip_suffix("\">")) {
             let sheet = page.join(name);
             styles += &fs::read_to_string(&sheet)?;
             if first.is_some() {

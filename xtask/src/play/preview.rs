@@ -76,7 +76,7 @@ fn file(request: &str, folder: &Path) -> Option<(&'static str, Vec<u8>)> {
     };
     if !path
         .components()
-        .all(|it| matches!(it, Component::Normal(_)))
+        .all(|component| matches!(component, Component::Normal(_)))
     {
         return None;
     }
@@ -106,7 +106,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let absolute = format!("/{}", outside.display());
         let paths = ["/?a=1", "/place.txt", "/../a.txt", &absolute];
-        let ask = || paths.map(|path| fetch(address, path).unwrap_or_else(|it| it.to_string()));
+        let ask = || paths.map(|path| fetch(address, path).unwrap_or_else(|error| error.to_string()));
         let missing = "HTTP 404 Not Found";
         let replies = serve_during(listener, &page, ask).unwrap();
         assert_eq!(replies, ["otter", "building\n", missing, missing]);

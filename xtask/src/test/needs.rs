@@ -26,7 +26,7 @@ impl Missing {
         if let Err(error) = system::require(&all) {
             missing.remedies.push(format!("{error:#}"));
             for need in system::unmet(&all) {
-                let uses = |step: &TestStep| programs(step).any(|it| it == need);
+                let uses = |step: &TestStep| programs(step).any(|program| program == need);
                 missing.things.push((need.name, names(steps, uses)));
             }
         }

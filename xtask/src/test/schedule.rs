@@ -23,7 +23,7 @@ pub(super) fn run(plan: &Plan, report: &Report) -> Option<String> {
         wanted
             .iter()
             .filter(is_needed)
-            .for_each(|it| builds.prepare(*it));
+            .for_each(|need| builds.prepare(*need));
     };
     let lane = |lane: Lane| -> Vec<String> {
         let steps = runnable().filter(|step| step.lane == lane);

@@ -92,7 +92,7 @@ impl Client {
             let window: Vec<_> = bodies
                 .by_ref()
                 .take(2_000)
-                .map(|it| framed(op, &it))
+                .map(|body| framed(op, &body))
                 .collect();
             if window.is_empty() {
                 return Ok(());
@@ -199,6 +199,6 @@ pub(super) fn multi(creates: &[Vec<u8>]) -> Vec<u8> {
     let header = |op, is_last| Jute::default().int(op).bool(is_last).int(-1).0;
     let parts = creates
         .iter()
-        .flat_map(|it| [header(CREATE, false), it.clone()]);
+        .flat_map(|create| [header(CREATE, false), create.clone()]);
     parts.chain([header(-1, true)]).flatten().collect()
 }

@@ -100,7 +100,7 @@ impl Ensemble {
 
     pub(super) fn start_with(kind: Kind, setup: Setup) -> Result<Self> {
         let members = members(&setup.folder.join(kind.name()))?;
-        let line = |it: &Member| Some(Relay::open("127.0.0.1:0", &it.http, setup.distance? / 2));
+        let line = |member: &Member| Some(Relay::open("127.0.0.1:0", &member.http, setup.distance? / 2));
         let links = setup.has_faulty_links.then(|| match kind {
             Kind::ZooKeeper => Links::for_zookeeper(&members),
             Kind::Otterkeeper => Links::for_otterkeeper(&members),
@@ -268,7 +268,7 @@ impl Ensemble {
     pub(super) fn restart(&mut self, at: usize) -> Result<()> {
         self.kill(at);
         let own = &self.members[at];
-        let mut dialled = Vec::from_iter(self.members.iter().map(|it| it.http.clone()));
+        let mut dialled = Vec::from_iter(self.members.iter().map(|member| member.http.clone()));
         for (address, line) in dialled.iter_mut().zip(&self.lines) {
             address.clone_from(&line.address);
         }
@@ -282,7 +282,7 @@ impl Ensemble {
                     dialled[at].clone_from(&own.http);
                 }
                 let servers = self.members.iter().zip(&dialled);
-                let servers: String = servers.map(|(it, at)| it.server_line(at, &it.zk)).collect();
+                let servers: String = servers.map(|(member, at)| member.server_line(at, &member.zk)).collect();
                 let tls = self
                     .setup
                     .certificates

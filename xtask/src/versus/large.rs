@@ -41,11 +41,11 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
         "ZooKeeper starts from Otterkeeper's export, so it cannot run alone"
     );
     let mut contestants = Contestant::all(kinds, args);
-    contestants.sort_by_key(|it| it.kind == Kind::ZooKeeper);
+    contestants.sort_by_key(|contestant| contestant.kind == Kind::ZooKeeper);
     let _absent = fs::remove_dir_all(inputs());
     fs::create_dir_all(inputs())?;
     for round in 1..=args.rounds {
-        for tree in trees::SHAPES.into_iter().filter(|it| args.selects(it.name)) {
+        for tree in trees::SHAPES.into_iter().filter(|shape| args.selects(shape.name)) {
             for contestant in &mut contestants {
                 say(&format!(".... round {round}, {}", contestant.name));
                 let mut run = Run::start(contestant, args, tree)?;
@@ -105,48 +105,48 @@ impl<'a> Run<'a> {
 
     fn speed(&mut self, needs_export: bool) -> Result<()> {
         if self.contestant.kind == Kind::Otterkeeper {
-            self.step("fill", |it| it.fill());
+            self.step("fill", |run| run.fill());
             let export = inputs().join(self.tree.name);
             if needs_export && !export.exists() {
                 self.command(&["export", "--zookeeper", &export.to_string_lossy()])?;
             }
         }
         let seconds = self.args.write_seconds;
-        self.step("reads, 64 x 16", |it| {
-            it.load("--reads=100", seconds.min(10))
+        self.step("reads, 64 x 16", |run| {
+            run.load("--reads=100", seconds.min(10))
         });
-        self.step("writes, 64 x 16", |it| it.load("--reads=0", seconds));
-        self.step("creates and deletes, 64 x 16", |it| {
-            it.load("--reads=0 --churn --churn-percent=100", seconds.min(10))
+        self.step("writes, 64 x 16", |run| run.load("--reads=0", seconds));
+        self.step("creates and deletes, 64 x 16", |run| {
+            run.load("--reads=0 --churn --churn-percent=100", seconds.min(10))
         });
         Ok(())
     }
 
     fn upkeep(mut self) -> Result<()> {
-        self.step("fill", |it| it.fill());
+        self.step("fill", |run| run.fill());
         thread::sleep(QUIET);
         let quiet = memory(&self.ensemble.pids(), "VmRSS:");
-        self.step("quiet", |it| {
+        self.step("quiet", |run| {
             Ok(vec![(
                 "bytes per znode",
-                quiet * MIB / f64::from(it.args.znodes),
+                quiet * MIB / f64::from(run.args.znodes),
             )])
         });
-        self.step("a member restarts", |it| it.restart(0, 0, quiet));
+        self.step("a member restarts", |run| run.restart(0, 0, quiet));
         self.step("backup", Self::back_up);
-        self.step("a member misses 300,000 writes", |it| {
-            it.restart(MISSED, 0, quiet)
+        self.step("a member misses 300,000 writes", |run| {
+            run.restart(MISSED, 0, quiet)
         });
-        self.step("it misses so much more that it needs a snapshot", |it| {
-            it.restart(MISSED, it.args.znodes / 3_500, quiet)
+        self.step("it misses so much more that it needs a snapshot", |run| {
+            run.restart(MISSED, run.args.znodes / 3_500, quiet)
         });
         self.step(
             "a session with a tenth as many ephemerals ends",
             Self::end_session,
         );
-        self.step("quota set", |it| {
-            it.observe(|| {
-                it.command(&[
+        self.step("quota set", |run| {
+            run.observe(|| {
+                run.command(&[
                     "quota",
                     "set",
                     trees::CLICKHOUSE_ROOT,
@@ -207,9 +207,9 @@ impl<'a> Run<'a> {
             let path = self.path(number);
             path_bytes += path.len();
             let above = path.rmatch_indices('/').map(|(at, _)| &path[..at]);
-            let missing = above.take_while(|it| !it.is_empty() && parents.insert((*it).to_owned()));
+            let missing = above.take_while(|parent| !parent.is_empty() && parents.insert((*parent).to_owned()));
             let mut all = vec![create(&path, &trees::value(number, self.tree.value_bytes))];
-            all.extend(missing.map(|it| create(it, &[])));
+            all.extend(missing.map(|parent| create(parent, &[])));
             all.into_iter().rev()
         });
         writer.stream(CREATE, creates)?;
@@ -224,7 +224,7 @@ impl<'a> Run<'a> {
         let file = inputs().join(self.tree.name).with_extension("txt");
         if !file.exists() {
             let mut numbers = Vec::from_iter(0..self.count());
-            numbers.sort_by_cached_key(|it| trees::random(it));
+            numbers.sort_by_cached_key(|number| trees::random(number));
             let mut out = BufWriter::new(File::create(&file)?);
             for number in numbers {
                 writeln!(out, "{}", self.path(number))?;
@@ -333,8 +333,8 @@ impl<'a> Run<'a> {
 
     fn end_session(&mut self) -> Result<Results> {
         let mut owner = Client::open(&self.leader()?)?;
-        let paths = (0..self.args.znodes / 10).map(|it| format!("/ephemeral-{it}"));
-        owner.stream(CREATE, paths.map(|it| client::create(&it, &[], EPHEMERAL)))?;
+        let paths = (0..self.args.znodes / 10).map(|number| format!("/ephemeral-{number}"));
+        owner.stream(CREATE, paths.map(|path| client::create(&path, &[], EPHEMERAL)))?;
         self.observe(|| owner.ask(CLOSE, &[]).map(|()| Vec::new()))
     }
 
@@ -398,10 +398,10 @@ fn purge(data: &Path) {
         .flatten()
         .flatten();
     let snapshots = files
-        .map(|it| it.path())
-        .filter(|it| it.file_stem().is_some_and(|it| it == "snapshot"));
+        .map(|entry| entry.path())
+        .filter(|path| path.file_stem().is_some_and(|stem| stem == "snapshot"));
     let mut snapshots = Vec::from_iter(snapshots);
-    snapshots.sort_by_key(|it| it.metadata().and_then(|it| it.modified()).ok());
+    snapshots.sort_by_key(|path| path.metadata().and_then(|metadata| metadata.modified()).ok());
     for old in snapshots.iter().rev().skip(2) {
         let _gone_already = fs::remove_file(old);
     }

@@ -53,8 +53,8 @@ pub(super) fn beside_reader(
     let percentile = |percent: usize| waits[(waits.len() * percent).div_ceil(100) - 1];
     let mut results = results?;
     let lost = results
-        .extract_if(.., |it| it.0 == LOST)
-        .map(|it| it.1)
+        .extract_if(.., |result| result.0 == LOST)
+        .map(|result| result.1)
         .sum::<f64>();
     results.extend([
         ("light reader, p50 ms", percentile(50)),

@@ -27,9 +27,9 @@ impl Contestant {
             program,
             results: Vec::new(),
         };
-        let own = kinds.iter().map(|it| contestant(it.name(), *it, server()));
+        let own = kinds.iter().map(|kind| contestant(kind.name(), *kind, server()));
         let baseline = args.baseline.clone();
-        let baseline = baseline.map(|it| contestant(BASELINE, Kind::Otterkeeper, it));
+        let baseline = baseline.map(|program| contestant(BASELINE, Kind::Otterkeeper, program));
         own.chain(baseline).collect()
     }
 
@@ -49,20 +49,20 @@ pub(super) fn conclude(contestants: &[Contestant]) -> bool {
     println!("\n{}\n", table(contestants));
     let ours = contestants
         .iter()
-        .filter(|it| it.name == Kind::Otterkeeper.name());
-    let is_harmless = |measured: &Results| measured.iter().all(|it| !observe::is_harm(*it));
-    let mut results = ours.flat_map(|it| &it.results);
+        .filter(|contestant| contestant.name == Kind::Otterkeeper.name());
+    let is_harmless = |measured: &Results| measured.iter().all(|result| !observe::is_harm(*result));
+    let mut results = ours.flat_map(|contestant| &contestant.results);
     results.all(|(_, measured)| measured.as_ref().is_some_and(is_harmless))
 }
 
 /// Each figure's median and range over the rounds, with a column for each server.
 fn table(contestants: &[Contestant]) -> Table {
     let mut rows: Vec<(&str, &str)> = Vec::new();
-    for (name, results) in contestants.iter().flat_map(|it| &it.results) {
+    for (name, results) in contestants.iter().flat_map(|contestant| &contestant.results) {
         let labels = results
             .iter()
             .flatten()
-            .filter(|it| observe::is_shown(**it));
+            .filter(|result| observe::is_shown(**result));
         for label in [""].into_iter().chain(labels.map(|(label, _)| *label)) {
             if !rows.contains(&(name, label)) {
                 let last = rows.iter().rposition(|(of, _)| of == name);
@@ -72,14 +72,14 @@ fn table(contestants: &[Contestant]) -> Table {
     }
     let mut table = Table::new();
     table.load_preset(presets::ASCII_MARKDOWN);
-    let names = contestants.iter().map(|it| it.name);
+    let names = contestants.iter().map(|contestant| contestant.name);
     table.set_header(["median (range)"].into_iter().chain(names));
     for (name, label) in rows {
         let head = match label {
             "" => format!("**{name}**"),
             label => label.to_owned(),
         };
-        let cells = contestants.iter().map(|it| cell(it, name, label));
+        let cells = contestants.iter().map(|contestant| cell(contestant, name, label));
         table.add_row([head].into_iter().chain(cells));
     }
     for column in table.column_iter_mut().skip(1) {
@@ -92,7 +92,7 @@ fn table(contestants: &[Contestant]) -> Table {
 fn cell(contestant: &Contestant, name: &str, label: &str) -> String {
     let rounds = || contestant.results.iter().filter(|(of, _)| of == name);
     let results = rounds().flat_map(|(_, results)| results.iter().flatten());
-    let values: Vec<f64> = results.filter(|it| it.0 == label).map(|it| it.1).collect();
+    let values: Vec<f64> = results.filter(|result| result.0 == label).map(|result| result.1).collect();
     let failed = rounds().filter(|(_, results)| results.is_none()).count();
     if label.is_empty() && 0 < failed {
         return format!("failed {failed} of {}", rounds().count());

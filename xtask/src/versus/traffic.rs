@@ -55,13 +55,13 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
         }
         let started = contestants
             .iter()
-            .map(|it| Target::start(it, tls.as_deref()));
+            .map(|contestant| Target::start(contestant, tls.as_deref()));
         let targets = started.collect::<Result<Vec<_>>>()?;
         for (name, load) in loads {
             say(&format!(".... {name}"));
             let run = |target: &[String]| {
                 let results = bench(load, target, args.seconds);
-                results.inspect_err(|it| say(&format!("     {it:#}"))).ok()
+                results.inspect_err(|error| say(&format!("     {error:#}"))).ok()
             };
             for target in &targets {
                 if target.ensemble.kind() == Kind::ZooKeeper {
@@ -113,7 +113,7 @@ impl Target {
             ensemble
                 .pids()
                 .iter()
-                .map(|it| format!("--server-pid={it}")),
+                .map(|pid| format!("--server-pid={pid}")),
         );
         Ok(Self { ensemble, flags })
     }

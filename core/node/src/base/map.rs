@@ -267,7 +267,7 @@ impl<T: Item> Map<T> {
                 match Arc::unwrap_or_clone(nodes.pop()?) {
                     Node::Leaf(page) => return Some(page.items),
                     Node::Inner(page) => {
-                        nodes.extend(page.items.into_iter().rev().map(|it| it.child))
+                        nodes.extend(page.items.into_iter().rev().map(|item| item.child))
                     }
                 }
             }

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     fn fill(pipeline: &Pipeline) -> u64 {
-        (0..1_000_000).find(|it| !pipeline.admits(*it)).unwrap()
+        (0..1_000_000).find(|bytes| !pipeline.admits(*bytes)).unwrap()
     }
 
     fn open_full(all: &Rc<Pipelines>, count: usize) -> Vec<Pipeline> {
@@ -110,7 +110,7 @@ mod tests {
         let mut pipelines = open_full(&Rc::default(), 16);
         pipelines.truncate(8);
         assert_eq!(fill(&pipelines[0]), 256);
-        assert!(pipelines[4..].iter().all(|it| it.admits(1)));
+        assert!(pipelines[4..].iter().all(|pipeline| pipeline.admits(1)));
         assert_eq!(fill(&pipelines[0]), 512);
     }
 

@@ -74,7 +74,7 @@ impl Lifecycle {
             if self
                 .record
                 .history()
-                .is_some_and(|it| it.cluster.has(from, peer.replica))
+                .is_some_and(|history| history.cluster.has(from, peer.replica))
             {
                 return Ok(());
             }
@@ -85,7 +85,7 @@ impl Lifecycle {
         };
         if let Err(message) = node.admits(from, peer.replica.number(), since) {
             let member = node.configuration().member(from);
-            let had_data = member.is_some_and(|it| it.replica != ReplicaId::NOT_STARTED);
+            let had_data = member.is_some_and(|member| member.replica != ReplicaId::NOT_STARTED);
             if !had_data || peer.cluster.is_some() {
                 return Err(Refusal::temporary(message));
             }
@@ -174,8 +174,8 @@ impl Lifecycle {
 
     /// The cluster's feature level, or 0 if it is unknown.
     pub(super) fn level(&self, node: Option<View<'_>>) -> u32 {
-        let stored = self.record.history().map_or(0, |it| it.level);
-        stored.max(node.map_or(0, |it| it.machine().features()))
+        let stored = self.record.history().map_or(0, |history| history.level);
+        stored.max(node.map_or(0, |view| view.machine().features()))
     }
 
     fn compare_levels(&self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), String> {

@@ -34,7 +34,7 @@ impl ChangeCheck<'_> {
         if votes(settled, id)
             && !votes(&target, id)
             && self.reaches(id)
-            && let Some(learner) = wanted.voters().find(|it| !votes(settled, *it))
+            && let Some(learner) = wanted.voters().find(|voter| !votes(settled, *voter))
         {
             return Err(format!(
                 "the promotion of member {learner} is pending, so the cluster still needs the vote \
@@ -96,9 +96,9 @@ impl ChangeCheck<'_> {
     fn pending_removals(&self, id: NodeId, wanted: &Configuration) -> Result<(), String> {
         let settled = self.settled();
         // Pending promotions may never complete, so they do not count.
-        let left = Configuration::of_voters(wanted.voters().filter(|it| votes(settled, *it)));
+        let left = Configuration::of_voters(wanted.voters().filter(|voter| votes(settled, *voter)));
         if !votes(wanted, id)
-            && let Some(leaving) = settled.voters().find(|it| *it != id && !votes(wanted, *it))
+            && let Some(leaving) = settled.voters().find(|voter| *voter != id && !votes(wanted, *voter))
             && self.quorum(&left).is_err()
         {
             return Err(format!(

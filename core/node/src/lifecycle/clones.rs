@@ -30,12 +30,12 @@ impl Lifecycle {
     }
 
     pub(super) fn is_at_unknown_address(&self, peer: &Greeting, node: View<'_>) -> bool {
-        let configured = node.configuration().member(peer.from).map(|it| &it.address);
+        let configured = node.configuration().member(peer.from).map(|member| &member.address);
         let listed = self.settings.listed.get(&peer.from);
         configured
             .into_iter()
             .chain(listed)
-            .all(|it| differ(it, &peer.address))
+            .all(|known| differ(known, &peer.address))
     }
 
     /// The listed address that replaces a member's configured one. A server that has moved was
@@ -51,10 +51,10 @@ impl Lifecycle {
     /// configuration, it takes precedence until a greeting shows that the list is merely outdated.
     #[must_use]
     pub fn address_to_dial(&self, id: NodeId, address: String, node: Option<View<'_>>) -> String {
-        let member = node.and_then(|it| it.configuration().member(id));
+        let member = node.and_then(|view| view.configuration().member(id));
         // Any other address is from a peer's newer configuration, which may also name originals.
         let may_be_clone = self.has_moved != Some(false);
-        let is_in_doubt = member.is_some_and(|it| it.address == address || may_be_clone);
+        let is_in_doubt = member.is_some_and(|member| member.address == address || may_be_clone);
         let knows_us_here = self.reply_from(id, &address).is_some_and(|reply| {
             reply.members.get(&self.settings.id) == Some(&self.settings.address)
         });
@@ -68,11 +68,11 @@ impl Lifecycle {
         let known = self
             .twins
             .get(&peer.from)
-            .filter(|it| it.process == peer.process);
+            .filter(|twin| twin.process == peer.process);
         let twin = Twin {
             process: peer.process.clone(),
             message: message.into(),
-            since: known.map_or(self.now, |it| it.since),
+            since: known.map_or(self.now, |twin| twin.since),
             met_at: self.now,
         };
         self.twins.insert(peer.from, twin);
@@ -97,12 +97,12 @@ impl Lifecycle {
 
     /// A restarted member is refused too, until its old connections have ended.
     pub(super) fn clear_twin(&mut self, admitted: &Greeting) {
-        self.twins.retain(|_, it| it.process != admitted.process);
+        self.twins.retain(|_, twin| twin.process != admitted.process);
     }
 
     pub(super) fn forget_old_twins(&mut self) {
         self.twins
-            .retain(|_, it| self.now < it.met_at + FORGET_AFTER);
+            .retain(|_, twin| self.now < twin.met_at + FORGET_AFTER);
     }
 
     #[must_use]

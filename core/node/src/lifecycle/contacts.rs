@@ -50,7 +50,7 @@ impl Contacts {
 
     /// Whether every greeting since the last `restart` has had its outcome.
     pub(super) fn is_round_complete(&self) -> bool {
-        self.by_address.values().all(|it| it.pause != Span(0))
+        self.by_address.values().all(|contact| contact.pause != Span(0))
     }
 }
 
@@ -94,10 +94,10 @@ impl Lifecycle {
         }
         if self.record.is_empty() && !self.is_swapping() {
             let mut known = self.record.contacts();
-            known.extend(self.met.iter().flat_map(|(it, _)| it.members.clone()));
+            known.extend(self.met.iter().flat_map(|(greeting, _)| greeting.members.clone()));
             targets.extend(known);
         }
-        if let Some(node) = node.filter(|it| !self.is_removed(*it)) {
+        if let Some(node) = node.filter(|view| !self.is_removed(*view)) {
             // A member without a connection may have lost its disk, and be about to found a rival.
             let members = node.configuration().members().iter();
             let is_away = |id| !self.contacts.linked.contains_key(id);
@@ -110,7 +110,7 @@ impl Lifecycle {
             targets.extend(
                 self.candidates(node)
                     .into_iter()
-                    .map(|it| (it.member.id, it.member.address)),
+                    .map(|candidate| (candidate.member.id, candidate.member.address)),
             );
         }
         targets.retain(|(id, address)| *id != self.settings.id && !address.is_empty());
@@ -133,7 +133,7 @@ impl Lifecycle {
 
     pub(super) fn greet_due(&mut self, node: Option<View<'_>>) {
         // A new member learns from a greeting that it was added, and the next can be added then.
-        if let Some(node) = node.filter(|it| it.leader() == Some(it.id())) {
+        if let Some(node) = node.filter(|view| view.leader() == Some(view.id())) {
             let addable = if self.has_looked_for_rivals() {
                 self.candidates(node).len()
             } else {
@@ -185,7 +185,7 @@ impl Lifecycle {
             GREET_EVERY
         };
         let mut contacts = self.contacts.by_address.iter_mut();
-        let Some((key, contact)) = contacts.find(|(_, it)| it.awaited == Some(number)) else {
+        let Some((key, contact)) = contacts.find(|(_, contact)| contact.awaited == Some(number)) else {
             return;
         };
         let (id, address) = key.clone();

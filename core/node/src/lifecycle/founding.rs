@@ -166,7 +166,7 @@ impl Lifecycle {
                 level: peer.level,
                 limits_memory: peer.limits_memory,
                 supersedes: peer.supersedes.clone(),
-                awaited: Some(peer.awaited.clone()).filter(|it| !it.is_empty()),
+                awaited: Some(peer.awaited.clone()).filter(|awaited| !awaited.is_empty()),
                 import,
                 ..History::default()
             };
@@ -178,7 +178,7 @@ impl Lifecycle {
             return Ok(());
         }
         // The leader adds the servers of a swapped ensemble, unless they have lost their disks.
-        let is_invited = peer.expected.is_none() && import.is_some_and(|it| it.includes(own));
+        let is_invited = peer.expected.is_none() && import.is_some_and(|import| import.includes(own));
         if self.record.state == State::Empty && !is_invited {
             self.enter(State::Waiting(contacts));
             self.announce();
@@ -191,7 +191,7 @@ impl Lifecycle {
     /// Picks the member whose view the advice to the operator rests on. It stays the same while it
     /// answers, so that the advice does.
     fn note_adviser(&mut self, peer: &Greeting) {
-        let rank = |it: &Greeting| (it.belongs_to() == self.settings.cluster_id, it.serves);
+        let rank = |greeting: &Greeting| (greeting.belongs_to() == self.settings.cluster_id, greeting.serves);
         let is_better = self.met.as_ref().is_none_or(|(last, at)| {
             last.from == peer.from || rank(peer) > rank(last) || self.now > *at + ADVISER_LOST_AFTER
         });
@@ -223,17 +223,17 @@ impl Lifecycle {
             .record
             .history()
             .into_iter()
-            .flat_map(|it| &it.cluster.members);
-        let members = founders.map(|it| Member {
-            id: it.node,
-            replica: it.replica.number(),
+            .flat_map(|history| &history.cluster.members);
+        let members = founders.map(|founder| Member {
+            id: founder.node,
+            replica: founder.replica.number(),
             address: self
                 .settings
                 .listed
-                .get(&it.node)
+                .get(&founder.node)
                 .cloned()
                 .unwrap_or_default(),
-            clients: it.clients.clone(),
+            clients: founder.clients.clone(),
             role: MemberRole::Voter,
         });
         Configuration::new(members.collect())
@@ -252,7 +252,7 @@ mod tests {
     fn empty_server(id: u64) -> Lifecycle {
         let settings = Settings {
             listed: [1, 2]
-                .map(|it| (NodeId(it), alloc::format!("host{it}:1")))
+                .map(|id| (NodeId(id), alloc::format!("host{id}:1")))
                 .into(),
             ..Settings::offline(NodeId(id))
         };

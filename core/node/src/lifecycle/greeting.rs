@@ -125,7 +125,7 @@ impl Refusal {
 
 impl Greeting {
     pub(super) fn belongs_to(&self) -> Option<Uid> {
-        self.cluster.as_ref().map(|it| it.id)
+        self.cluster.as_ref().map(|cluster| cluster.id)
     }
 }
 
@@ -133,11 +133,11 @@ impl Lifecycle {
     #[must_use]
     pub fn greeting(&self, to: NodeId, via: &str, node: Option<View<'_>>) -> Greeting {
         let (settings, history) = (&self.settings, self.record.history());
-        let members = node.map_or(&[][..], |it| it.configuration().members());
+        let members = node.map_or(&[][..], |view| view.configuration().members());
         let expected = members
             .iter()
-            .find(|it| it.id == to && it.replica != ReplicaId(0))
-            .map(|it| Uid(it.replica.0));
+            .find(|member| member.id == to && member.replica != ReplicaId(0))
+            .map(|member| Uid(member.replica.0));
         let yielded_to = match self.record.state {
             State::Yielded { to, .. } => Some(to),
             _ => None,
@@ -148,7 +148,7 @@ impl Lifecycle {
             via: via.into(),
             replica: self.record.replica,
             expected,
-            acknowledged: expected.map_or(0, |it| self.acknowledged.by(it).0),
+            acknowledged: expected.map_or(0, |replica| self.acknowledged.by(replica).0),
             process: None,
             address: settings.address.clone(),
             clients: settings.clients.clone(),
@@ -165,21 +165,21 @@ impl Lifecycle {
             supports: FEATURE_LEVEL,
             joins: self.is_joining(),
             report: self.contribution().cloned(),
-            cluster: history.map(|it| it.cluster.clone()),
-            origin: history.map(|it| it.origin).unwrap_or_default(),
+            cluster: history.map(|history| history.cluster.clone()),
+            origin: history.map(|history| history.origin).unwrap_or_default(),
             age: self.age(),
             level: self.level(node),
             serves: node.is_some_and(|node| self.serves(node)),
             has_served: self.has_been_ready,
             yielded_to,
-            limits_memory: history.is_some_and(|it| it.limits_memory),
+            limits_memory: history.is_some_and(|history| history.limits_memory),
             supersedes: self.supersedes().to_vec(),
             awaited: self.awaited(),
-            import: history.and_then(|it| it.import.clone()),
-            since: node.map_or(0, |it| it.configuration_index().0),
+            import: history.and_then(|history| history.import.clone()),
+            since: node.map_or(0, |view| view.configuration_index().0),
             members: members
                 .iter()
-                .map(|it| (it.id, it.address.clone()))
+                .map(|member| (member.id, member.address.clone()))
                 .collect(),
         }
     }

@@ -85,7 +85,7 @@ impl Lifecycle {
             .settled()
             .voters()
             .filter(|id| awaited.contains(id));
-        let is_known = peer.is_some_and(|it| it.cluster.is_some() && it.awaited.is_empty());
+        let is_known = peer.is_some_and(|greeting| greeting.cluster.is_some() && greeting.awaited.is_empty());
         if is_known || 2 * joined.count() > awaited.len() {
             self.amend(Output::Remember, |own| own.awaited = None);
             let message = "a majority of the peer list has joined: the cluster is established";
@@ -96,12 +96,12 @@ impl Lifecycle {
 
     #[must_use]
     pub fn is_provisional(&self) -> bool {
-        self.record.history().is_some_and(|it| it.awaited.is_some())
+        self.record.history().is_some_and(|history| history.awaited.is_some())
     }
 
     /// The servers of which a majority must join; empty once the cluster is established.
     pub(super) fn awaited(&self) -> Vec<NodeId> {
-        match self.record.history().and_then(|it| it.awaited.clone()) {
+        match self.record.history().and_then(|history| history.awaited.clone()) {
             Some(awaited) if awaited.is_empty() => self.settings.listed.keys().copied().collect(),
             awaited => awaited.unwrap_or_default(),
         }
@@ -111,7 +111,7 @@ impl Lifecycle {
     /// server completes the cluster, so its memory is no reason to refuse it.
     #[must_use]
     pub fn awaits(&self, id: NodeId) -> bool {
-        let origin = self.record.history().map(|it| it.origin);
+        let origin = self.record.history().map(|history| history.origin);
         !matches!(origin, None | Some(Origin::Empty | Origin::Unknown))
             && self.settings.listed.contains_key(&id)
     }
@@ -122,7 +122,7 @@ impl Lifecycle {
         let is_later = self
             .record
             .history()
-            .is_some_and(|it| node.configuration_index() > it.joined_at);
+            .is_some_and(|history| node.configuration_index() > history.joined_at);
         is_later && node.configuration().member(node.id()).is_none()
     }
 }

@@ -67,7 +67,7 @@ impl Acknowledged {
         // A ping holds only a few replicas, so retired ones must not crowd out the members.
         let members = node.configuration().members();
         self.0
-            .retain(|mark, _| members.iter().any(|it| Mark::of(it.replica) == *mark));
+            .retain(|mark, _| members.iter().any(|member| Mark::of(member.replica) == *mark));
     }
 }
 
@@ -75,7 +75,7 @@ impl Lifecycle {
     /// What this member tells its peers with each ping.
     pub fn share_acknowledged(&mut self, node: View<'_>) -> Vec<(Mark, Index)> {
         if node.leader() == Some(node.id()) {
-            let peers = node.peers().into_iter().map(|it| (it.id, it.matched));
+            let peers = node.peers().into_iter().map(|peer| (peer.id, peer.matched));
             let all = peers.chain([(node.id(), node.durable())]);
             let news = all.filter_map(|(id, index)| {
                 let replica = node.configuration().member(id)?.replica;

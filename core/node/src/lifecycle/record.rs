@@ -160,7 +160,7 @@ impl Record {
             State::Waiting(contacts) => contacts.clone(),
             _ => self
                 .history()
-                .map(|it| it.contacts.clone())
+                .map(|history| history.contacts.clone())
                 .unwrap_or_default(),
         }
     }
@@ -189,7 +189,7 @@ impl Cluster {
     pub(super) fn has(&self, node: NodeId, replica: Uid) -> bool {
         self.members
             .iter()
-            .any(|it| (it.node, it.replica) == (node, replica))
+            .any(|founder| (founder.node, founder.replica) == (node, replica))
     }
 }
 

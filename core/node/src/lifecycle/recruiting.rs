@@ -59,19 +59,19 @@ impl Lifecycle {
     /// The servers that wait, in the order of their IDs.
     #[must_use]
     pub fn applicants(&self, node: Option<View<'_>>) -> Vec<Applicant> {
-        let is_added = |it: &Applicant| {
-            node.is_some_and(|node| node.machine().members().wanted().has_replica(&it.member))
+        let is_added = |applicant: &Applicant| {
+            node.is_some_and(|node| node.machine().members().wanted().has_replica(&applicant.member))
         };
-        let waits = |it: &&Applicant| self.now < it.greeted_at + FORGET_AFTER && !is_added(it);
+        let waits = |applicant: &&Applicant| self.now < applicant.greeted_at + FORGET_AFTER && !is_added(applicant);
         self.applicants.iter().filter(waits).cloned().collect()
     }
 
     pub(super) fn note_applicant(&mut self, peer: &Greeting, node: Option<View<'_>>) {
-        let known = node.and_then(|it| it.configuration().member(peer.from));
+        let known = node.and_then(|view| view.configuration().member(peer.from));
         // An observer that the swap has yet to add must not be offered as a voter.
         let is_observer = self
             .import()
-            .is_some_and(|it| it.observers.contains_key(&peer.from));
+            .is_some_and(|import| import.observers.contains_key(&peer.from));
         if is_observer && known.is_none() && peer.cluster_id.is_none() {
             return;
         }
@@ -93,7 +93,7 @@ impl Lifecycle {
             },
         };
         let is_same =
-            |it: &Applicant| it.member.id == member.id && it.member.address == member.address;
+            |known: &Applicant| known.member.id == member.id && known.member.address == member.address;
         let before = self.applicants.iter().position(is_same);
         let obstacle = before.and_then(|at| self.applicants.remove(at).obstacle);
         if peer.joins && self.applicants.len() < LIMIT {
@@ -103,7 +103,7 @@ impl Lifecycle {
                 has_auto_join: peer.auto_join,
                 greeted_at: self.now,
             });
-            self.applicants.sort_by_key(|it| it.member.id);
+            self.applicants.sort_by_key(|applicant| applicant.member.id);
         }
     }
 
@@ -118,7 +118,7 @@ impl Lifecycle {
     }
 
     fn note_obstacle(&mut self, id: NodeId, why: &str) {
-        for applicant in self.applicants.iter_mut().filter(|it| it.member.id == id) {
+        for applicant in self.applicants.iter_mut().filter(|waiting| waiting.member.id == id) {
             applicant.obstacle = Some(why.into());
         }
         self.emit(Output::Warn(format!(
@@ -129,10 +129,10 @@ impl Lifecycle {
     pub(super) fn candidates(&self, node: View<'_>) -> Vec<Candidate> {
         let mut all = Vec::new();
         if let Some(import) = self.import() {
-            let voters = import.voters.iter().map(|it| (it, MemberRole::Voter));
+            let voters = import.voters.iter().map(|voter| (voter, MemberRole::Voter));
             // Clients are waiting for the voters.
             let observers = import.observers.iter().filter(|_| !self.is_provisional());
-            let servers = voters.chain(observers.map(|it| (it, MemberRole::Learner)));
+            let servers = voters.chain(observers.map(|observer| (observer, MemberRole::Learner)));
             all.extend(servers.map(|((id, address), role)| Candidate {
                 member: Member {
                     id: *id,
@@ -143,12 +143,12 @@ impl Lifecycle {
                 },
                 reason: Reason::Swap,
             }));
-            all.retain(|it| it.request(node).is_ok());
+            all.retain(|applicant| applicant.request(node).is_ok());
         }
         all.extend(
             self.applicants
                 .iter()
-                .filter_map(|it| self.candidate(it, node).ok()?),
+                .filter_map(|applicant| self.candidate(applicant, node).ok()?),
         );
         all
     }
@@ -165,7 +165,7 @@ impl Lifecycle {
         let is_invited = self
             .record
             .mirror()
-            .is_some_and(|it| it.invited.contains(&id))
+            .is_some_and(|mirror| mirror.invited.contains(&id))
             && node.machine().members().wanted().member(id).is_none()
             && (node.machine().is_mirror() || !self.has_planted_bug(Flaw::TakesOverAlone));
         let reason = match (self.settings.listed.get(&id), self.settings.auto_join) {
@@ -181,7 +181,7 @@ impl Lifecycle {
         let has_twin = self
             .applicants
             .iter()
-            .filter(|it| it.member.id == id)
+            .filter(|applicant| applicant.member.id == id)
             .count()
             > 1;
         match candidate.request(node) {
@@ -204,8 +204,8 @@ impl Lifecycle {
         node: View<'_>,
     ) {
         let mut candidates = self.candidates(node);
-        candidates.retain(|it| {
-            it.member.id == id && it.member.address == address && self.has_looked_for_rivals()
+        candidates.retain(|candidate| {
+            candidate.member.id == id && candidate.member.address == address && self.has_looked_for_rivals()
         });
         for candidate in candidates {
             let reason = candidate.reason;
@@ -247,7 +247,7 @@ impl Lifecycle {
             (Reason::Swap, None) => peer.cluster.is_some(),
             // It may hide later writes, so it must not complete the first majority.
             (Reason::Swap, Some(Report::Unknown(_))) => !self.is_provisional(),
-            (Reason::Swap, Some(report)) => self.import().is_some_and(|it| !it.is_behind(report)),
+            (Reason::Swap, Some(report)) => self.import().is_some_and(|import| !import.is_behind(report)),
             _ => peer.replica.number() == member.replica,
         };
         if !fits {

@@ -106,8 +106,8 @@ impl Lifecycle {
             let is_listed = has_served
                 && peer.listed.contains(&id)
                 && (self.settings.listed.get(&peer.from) == Some(&peer.address)
-                    || self.replies().any(|it| it.replica == peer.replica));
-            let has_leader = node.is_some_and(|it| it.leader().is_some());
+                    || self.replies().any(|reply| reply.replica == peer.replica));
+            let has_leader = node.is_some_and(|view| view.leader().is_some());
             let succession = if own.supersedes.contains(&cluster) {
                 recovery_prevails(!self.is_provisional(), peer.serves)
                     .then_some([own.cluster.id, cluster])
@@ -148,11 +148,11 @@ impl Lifecycle {
     /// The clusters that `recover` has replaced by this one.
     #[must_use]
     pub fn supersedes(&self) -> &[Uid] {
-        self.record.history().map_or(&[], |it| &it.supersedes)
+        self.record.history().map_or(&[], |history| &history.supersedes)
     }
 
     pub(super) fn succession(&self) -> Option<[Uid; 2]> {
-        self.rivals.values().find_map(|it| it.succession)
+        self.rivals.values().find_map(|rival| rival.succession)
     }
 
     /// Which cluster to keep.
@@ -178,12 +178,12 @@ impl Lifecycle {
             .cluster
             .members
             .iter()
-            .map(|it| (it.node, it.replica.number()));
+            .map(|founder| (founder.node, founder.replica.number()));
         let members = node
             .configuration()
             .members()
             .iter()
-            .map(|it| (it.id, it.replica));
+            .map(|member| (member.id, member.replica));
         let is_unchanged = !own.cluster.members.is_empty()
             && founders.eq(members)
             && node.machine().members().removed.is_empty();
@@ -196,7 +196,7 @@ impl Lifecycle {
 
     pub(super) fn forget_old_rivals(&mut self) {
         self.rivals
-            .retain(|_, it| self.now < it.met_at + FORGET_AFTER);
+            .retain(|_, rival| self.now < rival.met_at + FORGET_AFTER);
     }
 
     /// Whether a provisional cluster has greeted each listed server once.
@@ -220,15 +220,15 @@ impl Lifecycle {
             && self
                 .record
                 .history()
-                .is_some_and(|it| it.origin == Origin::Empty);
-        let is_in_the_way = |it: &Rival| {
-            it.has_served && self.is_provisional()
-                || may_be_accidental && it.claims_us && it.is_older
+                .is_some_and(|history| history.origin == Origin::Empty);
+        let is_in_the_way = |rival: &Rival| {
+            rival.has_served && self.is_provisional()
+                || may_be_accidental && rival.claims_us && rival.is_older
         };
         let running = list(
             self.rivals
                 .iter()
-                .filter(|(_, it)| is_in_the_way(it))
+                .filter(|(_, rival)| is_in_the_way(rival))
                 .map(|(id, _)| id),
         );
         if running.is_empty() {
@@ -248,7 +248,7 @@ impl Lifecycle {
         let (id, rival) = self
             .rivals
             .iter()
-            .find(|(_, it)| it.claims_us || it.is_listed || it.has_yielded)?;
+            .find(|(_, rival)| rival.claims_us || rival.is_listed || rival.has_yielded)?;
         let other = rival.cluster;
         if rival.has_yielded {
             return Some(format!(

@@ -90,7 +90,7 @@ impl Settings {
     /// Whether ZooKeeper must have stopped. A mirror, or a server that joins one, runs beside it.
     #[must_use]
     pub fn minds_zookeeper_files(&self, intent: &Intent, history: Option<&History>) -> bool {
-        let was_swapped = history.is_some_and(|it| it.import.is_some());
+        let was_swapped = history.is_some_and(|history| history.import.is_some());
         was_swapped || *intent == Intent::Serve && !self.joins
     }
 

@@ -98,7 +98,7 @@ impl Lifecycle {
             self.settings.check_new_member()?;
         }
         match (&self.intent, &self.record.state) {
-            (Intent::Recover, _) => history.map(|it| Plan::Recover(Box::new(it.clone()))).ok_or_else(|| "it is empty and never belonged to a cluster".into()),
+            (Intent::Recover, _) => history.map(|history| Plan::Recover(Box::new(history.clone()))).ok_or_else(|| "it is empty and never belonged to a cluster".into()),
             (Intent::Restore | Intent::Import, _) if history.is_some() => {
                 Err("it already belongs to a member: move it aside, or specify an empty directory".into())
             }

@@ -122,7 +122,7 @@ fn filling(origin: Origin) -> Status {
     let remedy = Remedy::Repeat(origin);
     let command = remedy
         .command()
-        .map_or("a restore or an import".into(), |it| format!("`{it}`"));
+        .map_or("a restore or an import".into(), |command| format!("`{command}`"));
     Phase::Filling.until(
         format!("{command} was interrupted in it: run that command again"),
         remedy,
@@ -237,7 +237,7 @@ impl Lifecycle {
             .into_iter()
             .chain(peer.members.get(&peer.from));
         let server = known
-            .find(|it| !it.is_empty())
+            .find(|address| !address.is_empty())
             .map_or("HOST:PORT", String::as_str);
         phase.until(format!(
             "the cluster is running, and server {own} is not a member yet: add it with `{command} \
@@ -245,9 +245,9 @@ impl Lifecycle {
     }
 
     fn provisional(&self) -> Status {
-        let is_automatic = self.record.history().is_some_and(|it| {
-            matches!(it.origin, Origin::Swap | Origin::Mirror)
-                || it.origin == Origin::Unknown && it.mirror.is_some()
+        let is_automatic = self.record.history().is_some_and(|history| {
+            matches!(history.origin, Origin::Swap | Origin::Mirror)
+                || history.origin == Origin::Unknown && history.mirror.is_some()
         });
         let (advice, remedy) = if !self.rivals.is_empty() {
             let rivals = list(self.rivals.keys());
@@ -288,7 +288,7 @@ impl Lifecycle {
                 .voters()
                 .any(|id| id == own);
             let listed = node.configuration().member(own);
-            listed.is_none_or(|it| it.replica != node.replica()) || is_to_vote && !node.is_voter()
+            listed.is_none_or(|member| member.replica != node.replica()) || is_to_vote && !node.is_voter()
         };
         if let Some(entry) = self.forgotten() {
             let message = format!(
@@ -300,7 +300,7 @@ impl Lifecycle {
                  --forget-old-copy {entry}"
             );
             Phase::OldCopy.until(message, Remedy::MoveAside)
-        } else if node.is_some_and(|it| self.is_removed(it)) {
+        } else if node.is_some_and(|view| self.is_removed(view)) {
             Phase::Removed.until(
                 "this server was removed from its cluster: stop it, or move its data directory aside \
                  to add it again", Remedy::MoveAside)
@@ -315,7 +315,7 @@ impl Lifecycle {
             Phase::Switching.until(
                 "the take-over has begun, and `otterkeeper mirror` completes it on this member: keep \
                  ZooKeeper's ports closed", Remedy::Repeat(Origin::Mirror))
-        } else if node.is_some_and(|it| it.machine().is_mirror()) {
+        } else if node.is_some_and(|view| view.machine().is_mirror()) {
             Phase::Mirroring.until(
                 "the cluster serves only reads until `otterkeeper cluster take-over`, for which one \
                  member must run `otterkeeper mirror`", Remedy::TakeOver)
@@ -351,7 +351,7 @@ impl Lifecycle {
         let detail = status
             .waits_for
             .as_ref()
-            .map_or_else(String::new, |it| format!(": {it}"));
+            .map_or_else(String::new, |reason| format!(": {reason}"));
         let line = format!("state {}{detail}", status.phase.name());
         let is_trouble = matches!(
             status.remedy,

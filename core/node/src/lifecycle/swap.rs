@@ -23,7 +23,7 @@ const NO_REPORT: &str = "it runs without --zoo-cfg, with --join or --cluster-id,
     version, or has already contacted a cluster";
 
 fn has_data(report: Option<&Report>) -> bool {
-    report.is_some_and(|it| *it != Report::Empty)
+    report.is_some_and(|report| *report != Report::Empty)
 }
 
 impl Lifecycle {
@@ -50,13 +50,13 @@ impl Lifecycle {
             || own.is_some()
                 && self
                     .replies()
-                    .any(|it| it.import.is_some() || has_data(it.report.as_ref()))
+                    .any(|reply| reply.import.is_some() || has_data(reply.report.as_ref()))
     }
 
     /// Whether dialling a peer is pointless, because it may still be ZooKeeper.
     #[must_use]
     pub fn holds_back_from(&self, peer: NodeId, node: Option<View<'_>>) -> bool {
-        let is_member = |id| node.is_some_and(|it| it.configuration().member(id).is_some());
+        let is_member = |id| node.is_some_and(|view| view.configuration().member(id).is_some());
         let is_adding =
             self.is_provisional() && self.import().is_some() && is_member(self.settings.id);
         self.is_swapping() || self.is_old_copy() || is_adding && !is_member(peer)
@@ -69,8 +69,8 @@ impl Lifecycle {
     /// A voter that has replied as a member of an imported cluster.
     pub(super) fn inviter(&self) -> Option<NodeId> {
         self.replies()
-            .find(|it| it.import.is_some())
-            .map(|it| it.from)
+            .find(|reply| reply.import.is_some())
+            .map(|reply| reply.from)
     }
 
     pub(super) fn is_observer(&self) -> bool {
@@ -79,7 +79,7 @@ impl Lifecycle {
             .zookeeper
             .as_ref()
             .filter(|_| self.contribution().is_some());
-        files.is_some_and(|it| it.observers.contains_key(&self.settings.id))
+        files.is_some_and(|files| files.observers.contains_key(&self.settings.id))
     }
 
     /// The voter that is to import, or what is in the way.
@@ -132,7 +132,7 @@ impl Lifecycle {
                 .settings
                 .zookeeper
                 .iter()
-                .flat_map(|it| it.observers.clone())
+                .flat_map(|files| files.observers.clone())
                 .collect();
             self.chosen = Some(Import {
                 position,
@@ -150,7 +150,7 @@ impl Lifecycle {
     /// The newest feature level that all voters support.
     pub(super) fn level_of_swap(&self) -> u32 {
         self.replies()
-            .map(|it| it.supports)
+            .map(|reply| reply.supports)
             .fold(FEATURE_LEVEL, u32::min)
             .max(OLDEST_LEVEL)
     }

@@ -144,7 +144,7 @@ impl Lifecycle {
     pub fn is_switching(&self) -> bool {
         self.record
             .mirror()
-            .is_some_and(|it| matches!(it.stage, Stage::Switching(_)))
+            .is_some_and(|mirror| matches!(mirror.stage, Stage::Switching(_)))
     }
 
     #[must_use]
@@ -157,7 +157,7 @@ impl Lifecycle {
     #[must_use]
     pub fn task(&self, node: View<'_>) -> Task {
         match (
-            self.record.mirror().map(|it| it.stage),
+            self.record.mirror().map(|mirror| mirror.stage),
             self.take_over.fence,
         ) {
             _ if !matches!(self.intent, Intent::Mirror(_)) => Task::Stop,
@@ -300,13 +300,13 @@ impl Lifecycle {
         let unproven = survey
             .tests
             .iter()
-            .filter(|it| it.held == Held::Never && !it.is_dead);
-        let caveat = |it: &PortTest| {
+            .filter(|test| test.held == Held::Never && !test.is_dead);
+        let caveat = |test: &PortTest| {
             format!(
                 "the mirror could hold no connection to {}, so it cannot tell whether existing \
                  connections there are cut: stop ZooKeeper right after the take-over, or their \
                  clients keep their locks",
-                it.address
+                test.address
             )
         };
         self.take_over.caveats = unproven.map(caveat).chain(survey.caveats.clone()).collect();
@@ -356,7 +356,7 @@ impl Lifecycle {
             if self.is_provisional() {
                 obstacles.extend(self.status(Some(node)).waits_for);
             } else {
-                obstacles.extend(node.outage().map(|it| it.to_string()));
+                obstacles.extend(node.outage().map(|outage| outage.to_string()));
             }
         }
         obstacles

@@ -50,9 +50,9 @@ fn after_change(
     let now = Time(0) + Span::from_ms(age_s * 1_000);
     let mut config = NodeConfig::new(NodeId(1), ids);
     let members = config.members.members().iter().zip(["one:1", "two:1"]);
-    let members = members.map(|(it, address)| Member {
+    let members = members.map(|(id, address)| Member {
         address: address.into(),
-        ..it.clone()
+        ..id.clone()
     });
     config.members = Configuration::new(members.collect());
     let node = Node::new(config, Boot::default(), [7; 32], now).unwrap();
@@ -127,9 +127,9 @@ fn only_its_own_acknowledgements_show_a_replica_to_be_an_old_copy() {
 fn pings_name_only_the_replicas_of_members() {
     let mut config = NodeConfig::new(NodeId(1), vec![NodeId(1), NodeId(2)]);
     let replica = |id: u64| ReplicaId(u128::from(id) << 64);
-    let members = config.members.members().iter().map(|it| Member {
-        replica: replica(it.id.0),
-        ..it.clone()
+    let members = config.members.members().iter().map(|member| Member {
+        replica: replica(member.id.0),
+        ..member.clone()
     });
     (config.members, config.replica) = (Configuration::new(members.collect()), replica(1));
     let node = Node::new(config, Boot::default(), [7; 32], Time(0)).unwrap();

@@ -74,7 +74,7 @@ impl Identities {
             // Every connection has its IP address already.
             "ip" => Ok(()),
             // The handshake has proved it, and ZooKeeper confirms that.
-            "x509" if self.all().iter().any(|it| it.scheme == scheme) => Ok(()),
+            "x509" if self.all().iter().any(|identity| identity.scheme == scheme) => Ok(()),
             _ => Err(Error::AuthFailed),
         }
     }

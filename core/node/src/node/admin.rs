@@ -118,7 +118,7 @@ impl PendingAdmin {
             // Another request may have amended the change since.
             let both = members.pending().zip(self.requested_changes.get(&ticket));
             let is_lasting = replica.machine.has_lasting_changes()
-                && both.is_some_and(|(it, requested)| it.target.meets(requested));
+                && both.is_some_and(|(pending, requested)| pending.target.meets(requested));
             let is_pending = is_lasting || members.is_pending_for(origin);
             if !is_pending {
                 let result = unknown("a snapshot has replaced the log");

@@ -152,7 +152,7 @@ impl Clients {
 
     pub(super) fn is_admitted(&self, conn: ConnId, config: &NodeConfig) -> bool {
         let client = self.conns.get(&conn);
-        client.is_some_and(|it| it.state.session().is_some() && it.ids.suffice(config))
+        client.is_some_and(|client| client.state.session().is_some() && client.ids.suffice(config))
     }
 
     pub(super) fn set_room(&mut self, is_left: bool) {

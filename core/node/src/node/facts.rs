@@ -73,7 +73,7 @@ impl Facts {
                 .member(id)
                 .is_some_and(|member| member.role.votes())
         };
-        self.peers.iter().filter(move |it| votes(it.id))
+        self.peers.iter().filter(move |peer| votes(peer.id))
     }
 }
 
@@ -119,7 +119,7 @@ impl Node {
 
     pub(super) fn take_peer_reports(&mut self, peers: Vec<PeerReport>, effects: &mut Vec<Effect>) {
         let facts = &mut self.facts;
-        let complaint = peers.iter().find_map(|it| Some((it.id, it.rejected?)));
+        let complaint = peers.iter().find_map(|peer| Some((peer.id, peer.rejected?)));
         if complaint.is_some() && facts.verdicts.complaint.is_none() {
             // Taking a snapshot verifies this member's state against its digest.
             self.snapshots.repair(Index(0));
@@ -148,6 +148,6 @@ impl Node {
         self.clients.set_room(!facts.verdicts.only_deletes);
         let limit = facts.verdicts.tree_limit;
         self.clients
-            .limit_tree(limit.map_or(u64::MAX, |it| it.bytes));
+            .limit_tree(limit.map_or(u64::MAX, |limit| limit.bytes));
     }
 }

@@ -244,7 +244,7 @@ impl Raft {
         let lately = self.now - self.config.election_max.times(2);
         let mut peers = leadership.peers.iter();
         id == self.config.id
-            || peers.any(|it| it.id == id && it.matched > Index(0) && it.heard >= lately)
+            || peers.any(|peer| peer.id == id && peer.matched > Index(0) && peer.heard >= lately)
     }
 
     /// For how long a peer has not answered this leader. A new leader counts from its election.

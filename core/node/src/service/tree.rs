@@ -264,7 +264,7 @@ impl Tree {
     #[must_use]
     pub fn usage(&self, path: &str) -> Usage {
         let (own, below) = (self.get(path), self.weight_below(path));
-        let own_bytes = own.and_then(|it| it.data()).map_or(0, <[u8]>::len);
+        let own_bytes = own.and_then(|znode| znode.data()).map_or(0, <[u8]>::len);
         Usage {
             count: i64::from(own.is_some()) + below.count as i64,
             bytes: (own_bytes + below.bytes) as i64,
@@ -337,7 +337,7 @@ impl Tree {
         let mut buffer = Vec::new();
         let hashes = self
             .iter()
-            .map(|it| hash::of_bytes(it.record(&mut buffer).bytes()));
+            .map(|znode| hash::of_bytes(znode.record(&mut buffer).bytes()));
         hashes.fold(0, u64::wrapping_add) == self.digest && self.acls.is_right()
     }
 

@@ -115,7 +115,7 @@ mod tests {
     fn two_hashes_at_once_equal_those_taken_alone() {
         let text: [u8; 70] = core::array::from_fn(|i| (i * 37) as u8);
         for len in 0..=text.len() {
-            for (at, other) in (0..=len).flat_map(|at| [0, 15, 32, 69].map(|it| (at, it))) {
+            for (at, other) in (0..=len).flat_map(|at| [0, 15, 32, 69].map(|length| (at, length))) {
                 let (one, two) = (&text[1..=other], &text[..len]);
                 let both = of_two(one, [&two[..at], &two[at..]]);
                 assert_eq!(both, [of_bytes(one), of_bytes(two)]);

@@ -21,7 +21,7 @@ pub(super) struct DataLoss {
 
 impl DataLoss {
     pub(super) fn note_refusal(&mut self, server: u32, reason: Option<CloseReason>) {
-        self.behind.retain(|it| *it != server);
+        self.behind.retain(|other| *other != server);
         if !self.is_probing && reason == Some(CloseReason::Behind) {
             self.behind.push(server);
         }

@@ -402,7 +402,7 @@ impl Steps for DoubleBarrier {
             }
             (State::Counting, Answer::Unknown) => self.list(State::Counting, out),
             (State::Readying, Answer::Yes(Response::Created { stat, .. }))
-                if stat.is_some_and(|it| self.was_ready_before(it.czxid)) =>
+                if stat.is_some_and(|stat| self.was_ready_before(stat.czxid)) =>
             {
                 self.retract_ready(out);
             }

@@ -175,7 +175,7 @@ impl Dispatcher {
 
     /// Ends the wait of all workers that have no job yet.
     pub fn dismiss_waiting(&mut self, out: &mut Events) {
-        for id in self.workers.select(|it| it.job.is_none()) {
+        for id in self.workers.select(|worker| worker.job.is_none()) {
             self.release(id, Verdict::GiveBack, out);
         }
     }
@@ -220,7 +220,7 @@ impl Dispatcher {
     }
 
     fn watch(&self) -> Option<(Request, Step)> {
-        if self.is_watching || self.workers.select(|it| it.verdict.is_none()).is_empty() {
+        if self.is_watching || self.workers.select(|worker| worker.verdict.is_none()).is_empty() {
             return None;
         }
         Some((add_watch(&self.path, WatchMode::Recursive), Step::Watching))
@@ -278,7 +278,7 @@ impl Dispatcher {
 
     /// Parts a worker from its entry. A receipt that may have outlived the claim is deleted.
     fn unassign(&mut self, id: u64) {
-        if let Some(path) = self.workers.get(id).and_then(|it| self.receipt_of(it)) {
+        if let Some(path) = self.workers.get(id).and_then(|worker| self.receipt_of(worker)) {
             self.leftovers.insert(0, path);
         }
         self.workers.assign(id, None);
@@ -320,7 +320,7 @@ impl Dispatcher {
     /// Discards everything that depends on having seen each event.
     fn start_over(&mut self) {
         (self.is_watching, self.listing) = (false, None);
-        for id in self.workers.select(|it| it.is_verified) {
+        for id in self.workers.select(|worker| worker.is_verified) {
             self.doubt(id);
         }
     }
@@ -395,7 +395,7 @@ impl Steps for Dispatcher {
     }
 
     fn suspended(&mut self, out: &mut Events) {
-        for id in self.workers.select(|it| it.job.is_some()) {
+        for id in self.workers.select(|worker| worker.job.is_some()) {
             out.emit((id, JobEvent::Suspended));
         }
     }
@@ -403,7 +403,7 @@ impl Steps for Dispatcher {
     fn expired(&mut self, out: &mut Events) {
         // A claim in flight may reach the next session, so it is verified instead of dropped.
         self.start_over();
-        for id in self.workers.select(|it| it.job.is_some()) {
+        for id in self.workers.select(|worker| worker.job.is_some()) {
             self.forget_receipt(id);
             self.end(id, JobEvent::Lost, out);
         }

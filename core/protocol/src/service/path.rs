@@ -125,7 +125,7 @@ pub fn depth(path: &str) -> usize {
         0
     } else {
         // Sums of single bytes vectorise far better than those of words.
-        let count = |chunk: &[u8]| chunk.iter().map(|it| u8::from(*it == b'/')).sum::<u8>();
+        let count = |chunk: &[u8]| chunk.iter().map(|byte| u8::from(*byte == b'/')).sum::<u8>();
         path.as_bytes()
             .chunks(128)
             .map(count)

@@ -100,7 +100,7 @@ mod tests {
                 .is_none(),
             "seed {seed}"
         );
-        assert!(sim.contenders.iter().any(|it| it.holds()), "seed {seed}");
+        assert!(sim.contenders.iter().any(|contender| contender.holds()), "seed {seed}");
         sim
     }
 

@@ -125,7 +125,7 @@ impl Sim {
                 }
                 SnapshotStage::Installed => {
                     let is_ahead =
-                        |it: View<'_>| it.paces_snapshots() && it.first_index() > last.next();
+                        |view: View<'_>| view.paces_snapshots() && view.first_index() > last.next();
                     let is_overtaken = self.leader_view().is_some_and(is_ahead);
                     paths.paced_snapshots_overtaken_by_the_log += u64::from(is_overtaken);
                 }

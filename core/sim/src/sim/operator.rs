@@ -66,7 +66,7 @@ impl Sim {
     }
 
     pub(super) fn ask_for_level(&mut self, level: u32) {
-        let supports = |id: &NodeId| self.member(*id).is_some_and(|it| it.level >= level);
+        let supports = |id: &NodeId| self.member(*id).is_some_and(|member| member.level >= level);
         if let Some(leader) = self.leader().filter(supports) {
             self.notify(leader, NodeInput::RaiseLevel { tag: 0, level });
         }
@@ -74,12 +74,12 @@ impl Sim {
 
     /// Whether a member runs an earlier version.
     pub(crate) fn is_old(&self, id: NodeId) -> bool {
-        self.member(id).is_some_and(|it| it.level < FEATURE_LEVEL)
+        self.member(id).is_some_and(|member| member.level < FEATURE_LEVEL)
     }
 
     /// Whether a member ignores this message because it runs an earlier version. It may only be asked for its level.
     pub(crate) fn is_too_new(&mut self, id: NodeId, message: &PeerMessage) -> bool {
-        let ignores = self.member(id).is_some_and(|it| message.level() > it.level);
+        let ignores = self.member(id).is_some_and(|member| message.level() > member.level);
         if ignores && !matches!(message, PeerMessage::AskLevel { .. }) {
             let text = format!("member {id} was sent {message:?}");
             self.breach(Property::FeatureLevelSupported, text);
@@ -98,7 +98,7 @@ impl Sim {
             let text = format!("member {id} serves at feature level {level}");
             return self.breach(Property::OneHolder, text);
         }
-        let is_below = |id| self.member(id).is_some_and(|it| it.level < level);
+        let is_below = |id| self.member(id).is_some_and(|member| member.level < level);
         let mut members = view.configuration().members().iter();
         if let Some(old) = members.find(|member| is_below(member.id)) {
             let text = format!(
@@ -143,7 +143,7 @@ impl Sim {
         for (_, client) in self.clients.iter_mut() {
             client.expect_expiry();
         }
-        self.contenders.iter_mut().for_each(|it| it.orphan());
+        self.contenders.iter_mut().for_each(|contender| contender.orphan());
         for id in self.nodes() {
             self.boot(id);
         }

@@ -64,13 +64,13 @@ impl SimSettings {
 
     /// Whether the nodes use all of a server's optimisations. Sizes and timeouts may differ.
     pub(crate) fn has_server_options(&self) -> bool {
-        let options = |it: &NodeConfig| {
-            let switches = [it.gives_way, it.spares_messages, it.lean];
+        let options = |config: &NodeConfig| {
+            let switches = [config.gives_way, config.spares_messages, config.lean];
             (
                 switches,
-                it.batch_wait,
-                it.reserve_wait,
-                it.apply_later_from,
+                config.batch_wait,
+                config.reserve_wait,
+                config.apply_later_from,
             )
         };
         options(&self.node) == options(&self.node.clone().for_server())

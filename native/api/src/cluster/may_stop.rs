@@ -40,7 +40,7 @@ impl Cluster {
     }
 
     fn is_unfit(&self, id: u64, why: Unfit) -> bool {
-        let member = self.members.iter().find(|it| it.id == id);
+        let member = self.members.iter().find(|member| member.id == id);
         let report = member.and_then(fresh_report);
         report.is_some_and(|report| report.unfit.contains(&why))
     }
@@ -73,7 +73,7 @@ mod tests {
 
     fn allowed(roles: &str, change: impl FnOnce(&mut [Value])) -> Vec<u64> {
         let cluster = cluster(roles, change);
-        let ids = cluster.members.iter().map(|it| it.id);
+        let ids = cluster.members.iter().map(|member| member.id);
         ids.filter(|id| cluster.may_stop(*id).is_ok()).collect()
     }
 

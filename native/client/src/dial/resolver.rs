@@ -52,7 +52,7 @@ impl Resolver {
         let (mut name, asked_at) = self.ask(address)?;
         let is_known = !name.borrow().addresses.is_empty();
         let answered = async {
-            name.wait_for(|it| it.asked_at != Some(asked_at))
+            name.wait_for(|lookup| lookup.asked_at != Some(asked_at))
                 .await
                 .is_ok()
         };
@@ -86,19 +86,19 @@ impl Resolver {
             name.clone(),
             address.to_owned(),
         );
-        name.send_modify(|it| it.asked_at = Some(now));
+        name.send_modify(|lookup| lookup.asked_at = Some(now));
         // Unlike a blocking task, a thread does not hold up the runtime's shutdown.
         let started = thread::Builder::new().spawn(move || {
             let answer = look_up(&address);
-            shared.send_modify(|it| {
-                it.asked_at = None;
+            shared.send_modify(|lookup| {
+                lookup.asked_at = None;
                 match answer {
-                    Ok(addresses) => it.addresses = addresses,
-                    Err(error) => it.error = Some(error.into()),
+                    Ok(addresses) => lookup.addresses = addresses,
+                    Err(error) => lookup.error = Some(error.into()),
                 }
             });
         });
-        started.inspect_err(|_| name.send_modify(|it| it.asked_at = None))?;
+        started.inspect_err(|_| name.send_modify(|lookup| lookup.asked_at = None))?;
         Ok((name.subscribe(), now))
     }
 }

@@ -18,7 +18,7 @@ pub fn restrict(router: Router, origins: &[String]) -> Router {
 
 /// `otterkeeper dev` passes its flags on as they were typed, before a node has validated them.
 fn policy(origins: &[String]) -> HeaderValue {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_.:/[]".contains(it);
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.:/[]".contains(letter);
     let mut policy = String::from("frame-ancestors 'self'");
     for origin in origins.iter().flat_map(|list| list.split(',')) {
         let origin = origin.trim().trim_end_matches('/');

@@ -113,7 +113,7 @@ pub(crate) async fn serve_behind(
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle.clone());
     let router = origins::restrict(router, &handle.security.allowed_origins);
-    let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
+    let [commands, metrics] = [commands, metrics].map(|router| monitoring::guarded(router, handle.clone()));
     let only_at = side.main_address.map(|address| (address, commands.clone()));
     let routes = port::Routes::from(router.clone()).only_at(only_at);
     let shared = (endpoint, limits::Limits::of(&site));

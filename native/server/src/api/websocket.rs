@@ -135,7 +135,7 @@ pub(crate) async fn run(accepted: Accepted, node: NodeHandle, security: Arc<Secu
         options,
         id,
         stream,
-        tcp: tcp.inspect(|it| it.buffer_little(0)),
+        tcp: tcp.inspect(|socket| socket.buffer_little(0)),
         ticket,
         account,
         inbox: Inbox::default(),

@@ -8,7 +8,7 @@ use super::answers::{self, Answers, refusals, statuses};
 
 /// The membership changes that the leader is working on.
 pub fn pending_changes(answers: &Answers) -> Vec<String> {
-    let leader = answers.values().flatten().find(|it| it.leads());
+    let leader = answers.values().flatten().find(|answer| answer.leads());
     let describe = |change: &PendingChange| {
         let id = change.id;
         let what = outlook(change);
@@ -83,7 +83,7 @@ fn why_no_leader(answers: &Answers) -> String {
         messages.push(format!("Unreachable: {}", down.join(", ")));
     }
     messages.extend(
-        statuses(answers).find_map(|(server, it)| Some(format!("{server}: {}", it.obstacle()?))),
+        statuses(answers).find_map(|(server, status)| Some(format!("{server}: {}", status.obstacle()?))),
     );
     messages.join(". ")
 }

@@ -59,7 +59,7 @@ pub(crate) fn describe(setting: Option<u64>) -> String {
     let found = match setting {
         Some(0) => return "there is no memory budget, because --memory-bytes is 0".into(),
         Some(bytes) => Some((bytes, "--memory-bytes".into())),
-        None => os::memory::available().map(|it| (it.bytes, it.source.to_string())),
+        None => os::memory::available().map(|limit| (limit.bytes, limit.source.to_string())),
     };
     match found.zip(Budget::new(setting).share()) {
         Some(((bytes, source), share)) => format!(

@@ -66,7 +66,7 @@ impl Delivery<'_> {
                 reader: client.sink.reader(tag),
                 config: config_znode::stored(&self.shared.node),
                 encoder: client.sink.encoder(tag),
-                listing_encoder: client.sink.listing_encoder().map(|it| (it, tag)),
+                listing_encoder: client.sink.listing_encoder().map(|encoder| (encoder, tag)),
             };
             if !builder.build(job) {
                 return Err(
@@ -112,7 +112,7 @@ impl Delivery<'_> {
                 }
             }
             let mut is_open = true;
-            while let Some(output) = client.behind.pop_front_if(|it| !is_deferred(it)) {
+            while let Some(output) = client.behind.pop_front_if(|output| !is_deferred(output)) {
                 is_open &= deliver(output, client, self.shared, &self.now);
             }
             match is_open {

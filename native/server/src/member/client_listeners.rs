@@ -60,7 +60,7 @@ impl ClientPorts {
 
     /// Logs the ports that the system has chosen.
     pub(super) fn log_chosen(&self) {
-        for port in self.0.iter().filter(|it| it.address.ends_with(":0")) {
+        for port in self.0.iter().filter(|port| port.address.ends_with(":0")) {
             if let Some(Ok(address)) = port.listener.as_ref().map(TcpListener::local_addr) {
                 tracing::info!("{} is served at {address}", port.flag);
             }

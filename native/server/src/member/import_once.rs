@@ -11,7 +11,7 @@ use crate::settings::Setup;
 
 /// Why an empty server must neither import nor found a cluster, if that is so.
 pub(super) fn refusal(server: &Setup) -> Option<String> {
-    let permit = server.import_once.as_ref().filter(|it| !it.exists())?;
+    let permit = server.import_once.as_ref().filter(|file| !file.exists())?;
     Some(format!(
         "{} is empty, and ZooKeeper's data has been imported before: mount or move this member's \
          data there, replace the member, or restore a backup. To import again and lose all later \

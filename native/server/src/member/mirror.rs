@@ -37,7 +37,7 @@ impl Source {
     pub fn prepare(self, server: &Setup, is_check: bool) -> anyhow::Result<Follower> {
         let tls = QuorumTls::read(&self.zoo_cfg)?;
         let tls =
-            tls.map(|it| QuorumConnector::load(&it.key_store, &it.trust_store, it.verifies_host));
+            tls.map(|tls| QuorumConnector::load(&tls.key_store, &tls.trust_store, tls.verifies_host));
         let tls = tls
             .transpose()
             .context("cannot load the key store or trust store for sslQuorum")?;
@@ -91,11 +91,11 @@ fn needs_copy(server: &Setup, intent: &Intent) -> anyhow::Result<bool> {
 /// Whether an older release added this member to a cluster that began empty. Only its log can tell.
 fn began_empty(server: &Setup) -> anyhow::Result<bool> {
     let stopped = Identity::of_stopped(&server.data).ok();
-    let Some(identity) = &stopped.filter(|it| !it.contacts.is_empty()) else {
+    let Some(identity) = &stopped.filter(|identity| !identity.contacts.is_empty()) else {
         return Ok(false);
     };
     let boot = Store::read(&server.data, identity)?;
-    let known = boot.snapshot.map(|it| it.meta.last);
+    let known = boot.snapshot.map(|snapshot| snapshot.meta.last);
     let known = known.or(boot.log.first().map(|entry| entry.id));
     Ok(known.is_some_and(|id| !is_inherited(id.index)))
 }

@@ -92,9 +92,9 @@ impl Scrubber {
         let mut damaged = self.in_background(scan).await?;
         if !damaged.is_empty() {
             let extent = self.log.extent().await?;
-            damaged.retain(|it| extent.includes(it.generation));
+            damaged.retain(|damage| extent.includes(damage.generation));
             if !damaged.is_empty() {
-                let messages = Vec::from_iter(damaged.iter().map(|it| &*it.message));
+                let messages = Vec::from_iter(damaged.iter().map(|damage| &*damage.message));
                 Damage::Log.found(&messages.join(", and "));
             }
             for DamagedSegment { generation, .. } in damaged {
@@ -152,7 +152,7 @@ impl Scrubber {
         let is_done = || {
             node.with_view(|view| {
                 view.snapshot_health().saved > before.saved
-                    && view.snapshot().is_some_and(|it| it.last.index >= applied)
+                    && view.snapshot().is_some_and(|snapshot| snapshot.last.index >= applied)
             })
         };
         until(|| {

@@ -115,7 +115,7 @@ impl Start {
     pub(super) fn check(server: &Setup, intent: &Intent) -> anyhow::Result<Self> {
         let (mut settings, mut predecessor) = (settings(server), server.predecessor.clone());
         let stored = record::read(&server.data, settings.id).with_context(|| unusable(server))?;
-        let history = stored.as_ref().and_then(|it| it.history());
+        let history = stored.as_ref().and_then(|record| record.history());
         let has_cluster = history.is_some();
         settings.memory = cluster_memory::read(server)?;
         settings.stray_data = import_once::refusal(server).filter(|_| !has_cluster);

@@ -20,7 +20,7 @@ pub(super) fn advice(data: &Path) -> Option<String> {
             // Other neighbours, as in /var/lib, may belong to an unrelated ZooKeeper.
             [folder.to_owned(), folder.join("data")]
                 .into_iter()
-                .find(|it| is_data_dir(it))
+                .find(|candidate| is_data_dir(candidate))
         }
     })?;
     Some(format!(
@@ -62,8 +62,8 @@ fn search(volume: &Path) -> Option<PathBuf> {
         if is_data_dir(&folder) {
             return Some(folder);
         }
-        let below = entries(&folder).filter(|it| it.file_type().is_ok_and(|kind| kind.is_dir()));
-        folders.extend(below.map(|it| it.path()));
+        let below = entries(&folder).filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        folders.extend(below.map(|entry| entry.path()));
     }
     None
 }

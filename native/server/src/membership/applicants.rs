@@ -22,11 +22,11 @@ pub(crate) fn applicants(peers: &Peers) -> Vec<Applicant> {
 pub(super) fn own_admin_address(peers: &Peers) -> String {
     let (own, members) = (peers.own_id(), peers.members());
     let advertised = peers.contact(own).unwrap_or_default().advertised;
-    let configured = members.member(own).map(|it| &it.address);
+    let configured = members.member(own).map(|member| &member.address);
     let mut known = [&advertised.admin, &advertised.address]
         .into_iter()
         .chain(configured);
-    let address = known.find(|it| !it.is_empty());
+    let address = known.find(|address| !address.is_empty());
     address.map_or("HOST:PORT", String::as_str).to_owned()
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn advice_on(peers: &Peers, applicant: &Applicant) -> String {
 
 /// Whether the very replica that `member` names is connected, or is this one.
 fn runs(peers: &Peers, member: &Member) -> bool {
-    let replica = peers.contact(member.id).and_then(|it| it.replica);
+    let replica = peers.contact(member.id).and_then(|contact| contact.replica);
     let is_connected = peers.is_connected(member.id) && replica == Some(member.replica);
     is_connected || member.id == peers.own_id()
 }
@@ -69,7 +69,7 @@ fn runs(peers: &Peers, member: &Member) -> bool {
 /// If the member still runs, or no such server answers.
 pub(crate) async fn successor_of(peers: &Peers, old: &Member) -> Result<Member, String> {
     let id = old.id;
-    if runs(peers, old) && applicants(peers).iter().all(|it| it.member.id != id) {
+    if runs(peers, old) && applicants(peers).iter().all(|applicant| applicant.member.id != id) {
         return Err(format!(
             "member {id} is still running, and no empty server has its ID: there is \
              nothing to replace"
@@ -79,7 +79,7 @@ pub(crate) async fn successor_of(peers: &Peers, old: &Member) -> Result<Member, 
         return Err(still_runs(id));
     }
     let mut applicants = applicants(peers);
-    applicants.retain(|it| it.member.id == id && !it.member.address.is_empty());
+    applicants.retain(|applicant| applicant.member.id == id && !applicant.member.address.is_empty());
     let address = match &applicants[..] {
         [] => old.address.clone(),
         [one] => one.member.address.clone(),

@@ -32,7 +32,7 @@ pub(super) async fn keep_addresses(peers: Peers, node: NodeHandle) {
         let own = peers.members().member(peers.own_id()).cloned();
         if let Some(own) = own
             && !own.address.is_empty()
-            && joining.iter().any(|it| it.address == own.address)
+            && joining.iter().any(|member| member.address == own.address)
         {
             joining.extend(moved(&peers, &own).await);
         }
@@ -117,7 +117,7 @@ async fn answers(peers: &Peers, member: &Member, address: &str) -> bool {
     let Ok(reply) = peers.greet(member.id, address).await else {
         return false;
     };
-    let process = peers.contact(member.id).and_then(|it| it.process);
+    let process = peers.contact(member.id).and_then(|contact| contact.process);
     reply.replica.number() == member.replica && reply.process == process
 }
 

@@ -88,7 +88,7 @@ impl Server {
         let is_apart = |logs: &&PathBuf| fs::canonicalize(logs).ok() != fs::canonicalize(data).ok();
         if let Some(logs) = predecessor.log_dir.as_ref().filter(is_apart) {
             let found = find(logs)?;
-            let newest = |it: &Self| it.snapshots.last().map(|(zxid, _)| *zxid);
+            let newest = |directory: &Self| directory.snapshots.last().map(|(zxid, _)| *zxid);
             if newest(&found) > newest(&server) {
                 server.doubt = Some(format!(
                     "the newest snapshot is in the dataLogDir {}, so the two directories may \
@@ -194,7 +194,7 @@ impl Server {
         }
         let epoch = match fs::read_to_string(&self.epoch_file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Some(0),
-            text => text.ok().and_then(|it| it.trim().parse::<u64>().ok()),
+            text => text.ok().and_then(|text| text.trim().parse::<u64>().ok()),
         };
         if epoch.is_none() {
             doubts.push(format!(

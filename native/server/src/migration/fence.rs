@@ -101,7 +101,7 @@ impl Fence {
         let (targets, mut doubts) = self.targets(live);
         let test = |((id, address), kind): (&(u64, String), &Kind)| {
             let sockets = resolve(address);
-            let holders = || sockets.iter().filter_map(|it| self.holders.get(it));
+            let holders = || sockets.iter().filter_map(|socket| self.holders.get(socket));
             let is_known = self.seen.was_open(*id, address) && self.knows_ports_of(*id);
             let is_due =
                 is_complete || !is_known || *kind != Kind::Secure && holders().next().is_none();

@@ -27,19 +27,19 @@ pub(crate) fn find(
             let ip = socket.ip().to_canonical();
             wanted
                 .iter()
-                .any(|it| it.port() == socket.port() && (ip.is_unspecified() || ip == it.ip()))
+                .any(|address| address.port() == socket.port() && (ip.is_unspecified() || ip == address.ip()))
         })
     };
-    let is_given = |file: &Path| zoo_cfg.is_some_and(|it| is_same_file(file, it));
+    let is_given = |file: &Path| zoo_cfg.is_some_and(|given| is_same_file(file, given));
     let has_file = |process: &ServerProcess| {
-        Running::settings_file(process).is_some_and(|it| is_given(&process.resolve(&it)))
+        Running::settings_file(process).is_some_and(|relative| is_given(&process.resolve(&relative)))
     };
     let (mut all, hidden) = ServerProcess::java();
     let with_port = all.iter().position(has_port);
     let Some(index) = with_port.or_else(|| all.iter().position(has_file)) else {
         let names_file = |process: &&Hidden| {
             let last = process.arguments.last().map(Path::new);
-            last.is_some_and(|it| it.is_absolute() && is_given(it))
+            last.is_some_and(|file| file.is_absolute() && is_given(file))
         };
         return match hidden.iter().find(names_file) {
             Some(Hidden { pid, .. }) => Err(format!(
@@ -48,7 +48,7 @@ pub(crate) fn find(
             None => Ok(None),
         };
     };
-    let address = address.filter(|_| with_port.is_some() && port.is_some_and(|it| !it.is_secure));
+    let address = address.filter(|_| with_port.is_some() && port.is_some_and(|port| !port.is_secure));
     let clients = address.map(ClientPort::plain);
     let ask = |word| clients.as_ref()?.answer(word);
     let mut running = Running::new(all.swap_remove(index), &ask("conf").unwrap_or_default())?;
@@ -58,7 +58,7 @@ pub(crate) fn find(
     running.version = clients.as_ref().and_then(ClientPort::version);
     running.words.extend(
         PROBED_WORDS.into_iter().filter(|word| {
-            ask(word).is_some_and(|it| !it.is_empty() && !it.contains("not executed"))
+            ask(word).is_some_and(|answer| !answer.is_empty() && !answer.contains("not executed"))
         }),
     );
     Ok(Some(running))

@@ -115,12 +115,12 @@ impl<'a> Directories<'a> {
         let (machine, last, stamp) = tree.into_machine(identity::random()?)?;
         let excess = budget::excess(server.memory_bytes, machine.tree().counted_bytes());
         survey.notes.extend(excess);
-        let config = machine.stored_at(path::CONFIG).and_then(|it| it.acl);
+        let config = machine.stored_at(path::CONFIG).and_then(|znode| znode.acl);
         survey.config_acl = Some(config.unwrap_or_default().to_vec());
         survey.has_hard_quotas = machine
             .tree()
             .quotas()
-            .any(|(_, it, _)| it.hard != (None, None));
+            .any(|(_, limits, _)| limits.hard != (None, None));
         survey.data = Some(new_cluster::of_zookeeper(machine, last, stamp).with_sessions(kept));
         survey.state = Served { zxid, znodes };
         survey.summary = format!(
@@ -133,16 +133,16 @@ impl<'a> Directories<'a> {
     /// Why a server without files should not start empty.
     fn signs_of_data(self) -> Vec<String> {
         let mut others = Vec::from_iter(self.0.elsewhere.iter());
-        others.retain(|it| Server::find(it).is_ok_and(|found| !found.is_empty()));
-        let mut signs = Vec::from_iter(others.iter().map(|it| {
+        others.retain(|other| Server::find(other).is_ok_and(|found| !found.is_empty()));
+        let mut signs = Vec::from_iter(others.iter().map(|other| {
             format!(
                 "{:?} has no data, but {} holds ZooKeeper's files (check dataDir)",
                 self.names(),
-                it.display()
+                other.display()
             )
         }));
         // With this file, an operator tells ZooKeeper that the server is new.
-        if !self.paths().any(|it| it.join("initialize").exists()) {
+        if !self.paths().any(|folder| folder.join("initialize").exists()) {
             signs.extend(
                 self.0
                     .needs_data
@@ -158,7 +158,7 @@ impl<'a> Directories<'a> {
     }
 
     fn names(self) -> String {
-        Vec::from_iter(self.paths().map(|it| it.display().to_string())).join(" and ")
+        Vec::from_iter(self.paths().map(|folder| folder.display().to_string())).join(" and ")
     }
 
     /// # Errors
@@ -177,7 +177,7 @@ impl<'a> Directories<'a> {
     pub(crate) fn dates(self) -> BTreeMap<PathBuf, SystemTime> {
         let listings = self
             .paths()
-            .flat_map(|it| fs::read_dir(it.join("version-2")));
+            .flat_map(|folder| fs::read_dir(folder.join("version-2")));
         let date = |file: fs::DirEntry| Some((file.path(), file.metadata().ok()?.modified().ok()?));
         listings.flatten().flatten().filter_map(date).collect()
     }

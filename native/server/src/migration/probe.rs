@@ -74,7 +74,7 @@ impl ClientPort {
             Some(store) => (Some(store), &passwords.zk_key_store),
             None => (security.key.as_ref(), &passwords.key),
         };
-        let is_text = |answer: String| answer.starts_with(|it: char| it.is_ascii_alphabetic());
+        let is_text = |answer: String| answer.starts_with(|letter: char| letter.is_ascii_alphabetic());
         if let Some(path) = path
             && !port.answer("srvr").is_some_and(is_text)
         {
@@ -121,7 +121,7 @@ impl ClientPort {
         labels.into_iter().find_map(|(word, label)| {
             let answer = self.answer(word)?;
             let (_, text) = answer.split_once(label)?;
-            let mut parts = text.split(|it: char| !it.is_ascii_digit());
+            let mut parts = text.split(|letter: char| !letter.is_ascii_digit());
             let mut next = || parts.next()?.parse().ok();
             Some([next()?, next()?, next()?])
         })

@@ -111,12 +111,12 @@ pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
         machine
             .tree()
             .iter()
-            .filter(|it| !it.mode().is_ephemeral())
-            .map(|it| it.to_path())
+            .filter(|znode| !znode.mode().is_ephemeral())
+            .map(|znode| znode.to_path())
     };
     let (mut lists, mut numbers) = (Vec::new(), BTreeMap::new());
     for path in paths() {
-        if let Some(list) = machine.stored_as(&path).and_then(|it| it.acl)
+        if let Some(list) = machine.stored_as(&path).and_then(|znode| znode.acl)
             && !numbers.contains_key(list)
         {
             lists.push(list.to_vec());

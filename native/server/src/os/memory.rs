@@ -36,7 +36,7 @@ pub(crate) fn available() -> Option<Limit> {
         bytes,
         source: Source::Machine,
     });
-    limit.into_iter().chain(machine).min_by_key(|it| it.bytes)
+    limit.into_iter().chain(machine).min_by_key(|limit| limit.bytes)
 }
 
 fn physical() -> Option<u64> {
@@ -52,7 +52,7 @@ fn cgroup_limit(groups: &[ControlGroup], root: &Path) -> Option<Limit> {
         let files = if controllers.is_empty() {
             // Above `memory.high`, the kernel throttles a process until it is useless.
             [("memory.max", ""), ("memory.high", "")]
-        } else if controllers.split(',').any(|it| it == "memory") {
+        } else if controllers.split(',').any(|controller| controller == "memory") {
             // The second includes the groups that a container cannot see.
             [
                 ("memory.limit_in_bytes", ""),
@@ -62,11 +62,11 @@ fn cgroup_limit(groups: &[ControlGroup], root: &Path) -> Option<Limit> {
             return None;
         };
         let folders = Path::new(group.trim_start_matches('/')).ancestors();
-        let folders = folders.map(|it| root.join(controllers).join(it));
+        let folders = folders.map(|folder| root.join(controllers).join(folder));
         folders
             .flat_map(|folder| files.map(|(name, key)| read_limit(folder.join(name), key)))
             .flatten()
-            .min_by_key(|it| it.bytes)
+            .min_by_key(|limit| limit.bytes)
     };
     groups
         .iter()

@@ -68,14 +68,14 @@ impl ServerProcess {
     }
 
     pub(crate) fn listens_on(&self, port: u16) -> bool {
-        self.sockets.iter().any(|it| it.port() == port)
+        self.sockets.iter().any(|socket| socket.port() == port)
     }
 
     /// Whether the process may have read an earlier version of this file.
     pub(crate) fn predates(&self, file: &Path) -> bool {
         // `cp -p` and `mv` keep the time of the last modification, but not that of the last change.
-        fs::metadata(file).is_ok_and(|it| {
-            let changed = core::time::Duration::new(it.ctime() as u64, it.ctime_nsec() as u32);
+        fs::metadata(file).is_ok_and(|metadata| {
+            let changed = core::time::Duration::new(metadata.ctime() as u64, metadata.ctime_nsec() as u32);
             SystemTime::UNIX_EPOCH + changed > self.started
         })
     }

@@ -30,11 +30,11 @@ pub(crate) fn own_address(id: NodeId, listed: &Addresses) -> String {
     let is_any = |address: &str| {
         address
             .parse::<SocketAddr>()
-            .is_ok_and(|it| it.ip().is_unspecified())
+            .is_ok_and(|socket| socket.ip().is_unspecified())
     };
     listed
         .get(&id)
-        .filter(|it| !is_any(it))
+        .filter(|address| !is_any(address))
         .cloned()
         .unwrap_or_default()
 }
@@ -111,7 +111,7 @@ impl Peers {
             let mut advertised = peer.advertised.borrow_mut();
             // From here on an operator may choose another one. The handshake may have come after `before`.
             let mut both = before.member(member.id).into_iter().chain([member]);
-            advertised.has_new_clients &= both.all(|it| it.clients != advertised.clients);
+            advertised.has_new_clients &= both.all(|other| other.clients != advertised.clients);
             let had = before.member(member.id).map(|member| &member.address);
             // The configuration that a member starts with has no addresses.
             let both_known = !member.address.is_empty() && !peer.listed.is_empty();

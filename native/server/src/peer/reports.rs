@@ -37,7 +37,7 @@ impl Peers {
         let reports = peers.iter().map(|(id, peer)| {
             let recent = peer.suspicion.get();
             let recent = recent.filter(|(_, at)| at.elapsed() < FORGET_AFTER);
-            let suspicion = recent.map(|(it, _)| it).unwrap_or_default();
+            let suspicion = recent.map(|(suspicion, _)| suspicion).unwrap_or_default();
             let mut report = PeerReport::new(*id);
             report.clock_ahead = peer.clock.get().filter(|_| peer.is_up());
             report.memory_share = self.memory_share_of(*id);
@@ -87,7 +87,7 @@ impl Peers {
                 pulse.now.0.cast_signed().wrapping_sub(own.0.cast_signed()),
             ));
             self.lifecycle().update(|lifecycle, _, node| {
-                node.map(|it| lifecycle.learn_acknowledged(&pulse.acknowledged, it))
+                node.map(|view| lifecycle.learn_acknowledged(&pulse.acknowledged, view))
             });
         }
     }

@@ -336,7 +336,7 @@ impl DataDir {
 
     /// Whether the path still leads to this directory, which may have been deleted or moved aside.
     pub(crate) fn is_in_place(&self) -> bool {
-        self.path.metadata().is_ok_and(|it| it.ino() == self.inode)
+        self.path.metadata().is_ok_and(|metadata| metadata.ino() == self.inode)
             && ["lock", "identity"]
                 .iter()
                 .any(|name| self.path.join(name).exists())
@@ -345,7 +345,7 @@ impl DataDir {
     /// Whether the file `identity` has these contents, and whether it has a checksum.
     pub(crate) fn compare(&self, identity: &Identity) -> io::Result<(bool, bool)> {
         let bytes = crate::os::uncached::read(&self.path.join("identity"))?;
-        let is_equal = Identity::parse(&bytes).is_ok_and(|it| it == *identity);
+        let is_equal = Identity::parse(&bytes).is_ok_and(|stored| stored == *identity);
         Ok((is_equal, checksum::matches(&bytes).is_some()))
     }
 }

@@ -57,19 +57,19 @@ pub(super) fn read_into(path: &Path, history: &mut History) -> io::Result<()> {
 
 /// Makes the markers say this, or removes them.
 pub(super) fn write(path: &Path, history: Option<&History>) -> io::Result<()> {
-    set_awaited(path, history.and_then(|it| it.awaited.as_deref()))?;
-    let unswapped = history.filter(|it| it.import.is_none());
-    set(path, FILES, unswapped.and_then(|it| it.files.as_ref()))?;
+    set_awaited(path, history.and_then(|history| history.awaited.as_deref()))?;
+    let unswapped = history.filter(|history| history.import.is_none());
+    set(path, FILES, unswapped.and_then(|history| history.files.as_ref()))?;
     set(
         path,
         PORTS,
-        history.and_then(|it| Some(&it.mirror.as_ref()?.ports)),
+        history.and_then(|history| Some(&history.mirror.as_ref()?.ports)),
     )
 }
 
 /// Rewrites a marker that would keep the server from starting. Returns its name and the outcome.
 pub(crate) fn repair(path: &Path, history: &History) -> Option<(&'static str, io::Result<()>)> {
-    let ports = history.mirror.as_ref().map(|it| &it.ports);
+    let ports = history.mirror.as_ref().map(|mirror| &mirror.ports);
     repair_one(path, FILES, history.files.as_ref()).or_else(|| repair_one(path, PORTS, ports))
 }
 

@@ -26,7 +26,7 @@ const PREVIOUS_LEVEL: u32 = 4;
 fn suits_old_releases(record: &Record) -> bool {
     let is_switching = record
         .mirror()
-        .is_some_and(|it| matches!(it.stage, Stage::Switching(_)));
+        .is_some_and(|mirror| matches!(mirror.stage, Stage::Switching(_)));
     match &record.state {
         State::Empty | State::Waiting(_) => true,
         State::Member(history) => history.level <= OLD_LEVEL && !is_switching,
@@ -37,32 +37,32 @@ fn suits_old_releases(record: &Record) -> bool {
 impl Identity {
     /// The record, together with the fields in which older releases look for the same facts.
     fn of(node: NodeId, record: &Record, clients: Option<String>) -> Self {
-        let member = |it: &Founder| Member {
-            node: it.node,
-            replica: it.replica.number().into(),
-            clients: it.clients.clone(),
+        let member = |founder: &Founder| Member {
+            node: founder.node,
+            replica: founder.replica.number().into(),
+            clients: founder.clients.clone(),
         };
         let history = record.history();
         Self {
             format: if suits_old_releases(record) {
                 OLD_VERSION
-            } else if history.is_none_or(|it| it.level <= PREVIOUS_LEVEL) {
+            } else if history.is_none_or(|history| history.level <= PREVIOUS_LEVEL) {
                 PREVIOUS_VERSION
             } else {
                 VERSION
             },
             node,
             replica: record.replica.number().into(),
-            cluster: history.map(|it| Cluster {
-                id: it.cluster.id.number().into(),
-                members: it.cluster.members.iter().map(member).collect(),
+            cluster: history.map(|history| Cluster {
+                id: history.cluster.id.number().into(),
+                members: history.cluster.members.iter().map(member).collect(),
             }),
             contacts: record.contacts(),
             clients: history.and(clients),
-            swap: history.and_then(|it| {
+            swap: history.and_then(|history| {
                 Some(Swap {
-                    import: it.import.clone()?,
-                    files: it.files.clone()?,
+                    import: history.import.clone()?,
+                    files: history.files.clone()?,
                 })
             }),
             record: Some(record.clone()),
@@ -77,7 +77,7 @@ impl Identity {
     pub fn record(&self, path: &Path) -> io::Result<Record> {
         // An older release drops the record when it rewrites the file. A program that uses this
         // type keeps it, but may have changed the other fields.
-        let is_current = |it: &Record| Self::of(self.node, it, self.clients.clone()) == *self;
+        let is_current = |record: &Record| Self::of(self.node, record, self.clients.clone()) == *self;
         let stored = self.record.clone().filter(is_current);
         let has_markers = stored.is_none() || self.format == OLD_VERSION;
         let mut record = stored.unwrap_or_else(|| self.record_of_fields());
@@ -91,10 +91,10 @@ impl Identity {
     }
 
     fn record_of_fields(&self) -> Record {
-        let founder = |it: &Member| Founder {
-            node: it.node,
-            replica: it.replica.uid(),
-            clients: it.clients.clone(),
+        let founder = |member: &Member| Founder {
+            node: member.node,
+            replica: member.replica.uid(),
+            clients: member.clients.clone(),
         };
         let state = match &self.cluster {
             None if self.contacts.is_empty() => State::Empty,
@@ -111,8 +111,8 @@ impl Identity {
                 },
                 is_inherited: true,
                 contacts: self.contacts.clone(),
-                import: self.swap.clone().map(|it| it.import),
-                files: self.swap.clone().map(|it| it.files),
+                import: self.swap.clone().map(|swap| swap.import),
+                files: self.swap.clone().map(|swap| swap.files),
                 ..History::default()
             }),
         };
@@ -192,7 +192,7 @@ impl DataDir {
         let owner = Identity::read(path)
             .ok()
             .filter(|_| matches!(intent, Intent::Restore | Intent::Import));
-        let owner = owner.map_or(node, |it| it.node);
+        let owner = owner.map_or(node, |owner| owner.node);
         let lifecycle = Lifecycle::start(
             settings,
             intent,
@@ -246,7 +246,7 @@ impl DataDir {
         let folders = ["log", "snapshots"].map(|name| self.path().join(name));
         folders
             .iter()
-            .filter(|it| it.exists())
+            .filter(|folder| folder.exists())
             .try_for_each(fs::remove_dir_all)
     }
 

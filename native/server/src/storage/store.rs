@@ -31,7 +31,7 @@ pub fn load<T>(
     boot: Boot,
     build: impl FnOnce(Boot, &mut dyn Iterator<Item = Bytes>) -> Result<T, BootError>,
 ) -> anyhow::Result<T> {
-    let Some(meta) = boot.snapshot.as_ref().map(|it| it.meta.clone()) else {
+    let Some(meta) = boot.snapshot.as_ref().map(|snapshot| snapshot.meta.clone()) else {
         return build(boot, &mut core::iter::empty()).map_err(|error| anyhow!(error.0));
     };
     let (mut bytes, mut reported) = (0, Instant::now());
@@ -68,7 +68,7 @@ impl Store {
         let boot = Store::of_files(logs, files, identity)?.boot;
         if let Some(SnapshotImage { meta, .. }) = &boot.snapshot {
             let verified =
-                snapshots::open(&data.join("snapshots"), meta).and_then(|it| it.verify());
+                snapshots::open(&data.join("snapshots"), meta).and_then(|reader| reader.verify());
             verified.map_err(|error| anyhow!(snapshots::explain(meta, &error)))?;
         }
         Ok(boot)

@@ -75,11 +75,11 @@ fn relevant(all: &[Validity], now: SystemTime) -> impl Iterator<Item = &Validity
         if one.is_own() || one.until >= now {
             return true;
         }
-        let is_our_issuer = all.iter().any(|it| it.is_own() && it.issuer == one.name);
+        let is_our_issuer = all.iter().any(|other| other.is_own() && other.issuer == one.name);
         let mut valid = all
             .iter()
-            .filter(|it| it.setting == one.setting && it.holds(now));
-        !valid.any(|it| !is_our_issuer || it.name == one.name)
+            .filter(|other| other.setting == one.setting && other.holds(now));
+        !valid.any(|other| !is_our_issuer || other.name == one.name)
     })
 }
 
@@ -218,7 +218,7 @@ mod tests {
             ([root(20), root(30)], 20),
         ] {
             let all = [&roots[..], &[valid(OWN, 100)]].concat();
-            let ends = relevant(&all, day(50)).map(|it| it.until);
+            let ends = relevant(&all, day(50)).map(|certificate| certificate.until);
             assert_eq!(ends.min(), Some(day(earliest)));
         }
     }

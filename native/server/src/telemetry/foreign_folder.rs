@@ -12,7 +12,7 @@ static WARNING: OnceLock<String> = OnceLock::new();
 /// Looks at the data directory once, at the start.
 pub(crate) fn examine(data: &Path) {
     let names = [absolute(data), data.canonicalize()].into_iter();
-    let Some(folder) = names.flatten().find_map(|it| purged_folder(&it)) else {
+    let Some(folder) = names.flatten().find_map(|name| purged_folder(&name)) else {
         return;
     };
     let warning = WARNING.get_or_init(|| {
@@ -33,7 +33,7 @@ pub(crate) fn warning() -> Option<String> {
 fn purged_folder(data: &Path) -> Option<PathBuf> {
     let folder = data
         .ancestors()
-        .find(|path| FOLDERS.iter().any(|it| path.ends_with(it)))?;
+        .find(|path| FOLDERS.iter().any(|folder| path.ends_with(folder)))?;
     let root = folder.ancestors().nth(3)?;
     root.join(SCRIPT).exists().then(|| folder.to_owned())
 }

@@ -124,7 +124,7 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
     let mut out = io::stdout();
     let mut usable = Vec::new();
     for path in paths {
-        match Survivor::read(path).and_then(|it| it.check_recoverable().map(|()| it)) {
+        match Survivor::read(path).and_then(|survivor| survivor.check_recoverable().map(|()| survivor)) {
             Ok(it) => {
                 let (id, last) = (it.identity.node, it.last_entry());
                 let mark = it.forgotten.map_or_else(String::new, |entry| {
@@ -142,15 +142,15 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
         }
     }
     // An old copy that has elected itself can have the highest term, but in a history of its own.
-    let rank = |it: &&Candidate<'_>| (it.forgotten.is_none(), it.last);
+    let rank = |candidate: &&Candidate<'_>| (candidate.forgotten.is_none(), candidate.last);
     let Some(best) = usable.iter().rev().max_by_key(rank) else {
         bail!("no directory can be recovered");
     };
-    if usable.iter().any(|it| it.cluster != best.cluster) {
+    if usable.iter().any(|candidate| candidate.cluster != best.cluster) {
         bail!("these directories belong to different clusters, so their logs cannot be compared");
     }
     let path = best.path.display();
-    let advice = match usable.iter().filter_map(|it| it.forgotten).max() {
+    let advice = match usable.iter().filter_map(|candidate| candidate.forgotten).max() {
         Some(_) if best.forgotten.is_some() => format!(
             "{path} is an old copy, and lacks acknowledged writes. Use it only if no member has a \
              directory without that mark."
@@ -182,7 +182,7 @@ struct Candidate<'a> {
 fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Result<()> {
     let members = survivor.members.members().iter();
     let runtime = tokio::runtime::LocalRuntime::new()?;
-    for Member { id, address, .. } in members.filter(|it| it.id != survivor.identity.node) {
+    for Member { id, address, .. } in members.filter(|member| member.id != survivor.identity.node) {
         if let Some(answer) = runtime.block_on(heard_from(access, address)) {
             bail!(
                 "member {id} is reachable at {address}{answer}: start this member too if that restores a majority, or stop the other \

@@ -91,7 +91,7 @@ fn a_lost_zookeeper_needs_an_explicit_command() {
         wait_until(
             "it is ready",
             || http(&site.http, "GET", "/readyz"),
-            |it| matches!(it, Some((200, _))),
+            |reply| matches!(reply, Some((200, _))),
         );
     }
 }

@@ -325,7 +325,7 @@ impl Engine {
                 server, session, ..
             } => Report::Connected { server, session },
             Event::Disconnected { reason } => Report::Disconnected {
-                reason: reason.map(|it| format!("{it:?}")),
+                reason: reason.map(|reason| format!("{reason:?}")),
             },
             Event::Expired { .. } => Report::Expired,
             _ => return None,

@@ -306,7 +306,7 @@ impl Translate for GroupEvent {
             Self::Present(all) => Update::Members {
                 members: all
                     .into_iter()
-                    .map(|it| (it.name, it.data, it.token))
+                    .map(|member| (member.name, member.data, member.token))
                     .collect(),
             },
             Self::Failed(error) => error.into(),

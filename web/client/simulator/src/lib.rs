@@ -35,7 +35,7 @@ impl Simulator {
         while sim
             .nodes()
             .filter_map(|id| sim.node(id))
-            .any(|it| !it.machine().initialised())
+            .any(|node| !node.machine().initialised())
         {
             sim.run_until(sim.now() + Span::from_ms(200), u64::MAX);
         }
@@ -116,8 +116,8 @@ impl Simulator {
         let session = SessionId(session);
         let leader = self.sim.leader().and_then(|id| self.sim.node(id));
         // A session's ID is the index of the entry that opened it.
-        let is_gone = leader.is_some_and(|it| {
-            it.applied().0 >= session.0 && it.machine().session(session).is_none()
+        let is_gone = leader.is_some_and(|leader| {
+            leader.applied().0 >= session.0 && leader.machine().session(session).is_none()
         });
         if !is_gone {
             self.sim.end_session(session, true);

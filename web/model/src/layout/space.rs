@@ -42,7 +42,7 @@ impl Space {
 pub fn pill(text: &str, growth: f64) -> Point {
     let broad = text
         .chars()
-        .filter(|it| it.is_ascii_uppercase() || "mw".contains(*it));
+        .filter(|letter| letter.is_ascii_uppercase() || "mw".contains(*letter));
     let width = columns_of(text) as f64 * 7.6 + broad.count() as f64 * 3.0;
     at((width + 14.0) * growth, 22.0 * growth)
 }

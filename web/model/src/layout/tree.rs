@@ -196,7 +196,7 @@ impl TreeLayout {
 pub(crate) fn is_drawn(path: &str) -> bool {
     let is_receipt = path
         .split_once("/taken/")
-        .is_some_and(|(_, it)| it.contains('#'));
+        .is_some_and(|(_, name)| name.contains('#'));
     path != "/zookeeper" && !is_receipt
 }
 
@@ -216,8 +216,8 @@ impl Walk<'_> {
     fn children(&mut self, tree: &Tree, path: &str, depth: usize) -> Vec<usize> {
         // Sorting all of a large directory several times a second would take too long.
         const SORTED: usize = 200;
-        let children = tree.children(path).filter(|it| is_drawn(it.path()));
-        let mut children = Vec::from_iter(children.take(SORTED).map(|it| order(&it)));
+        let children = tree.children(path).filter(|child| is_drawn(child.path()));
+        let mut children = Vec::from_iter(children.take(SORTED).map(|child| order(&child)));
         let unsorted = match (children.len(), tree.get(path)) {
             (SORTED, Some(znode)) => {
                 let all = usize::try_from(znode.stat().num_children).unwrap_or_default();
@@ -225,10 +225,10 @@ impl Walk<'_> {
             }
             _ => 0,
         };
-        let is_child = |it: &&Znode<'_>| split(it.path()).0 == path.trim_end_matches('/');
+        let is_child = |znode: &&Znode<'_>| split(znode.path()).0 == path.trim_end_matches('/');
         children.extend(self.deleted.iter().filter(is_child).map(order));
         children.sort_unstable();
-        let room = self.places.iter().find(|it| it.0 == path).map(|it| it.1);
+        let room = self.places.iter().find(|place| place.0 == path).map(|place| place.1);
         // Each row more would shrink the whole picture on a phone.
         let room = room.map(|room| if self.is_tall { room.min(3) } else { room });
         let mut placed = Vec::new();
@@ -297,7 +297,7 @@ impl Walk<'_> {
 fn order<'a>(znode: &Znode<'a>) -> (Option<u64>, u64, &'a str) {
     let (path, stat) = (znode.path(), znode.stat());
     let arrival = u64::from(stat.ephemeral_owner.0 != 0) * stat.czxid.0;
-    (sequence(split(path).1).map(|it| it.1), arrival, path)
+    (sequence(split(path).1).map(|number| number.1), arrival, path)
 }
 
 /// The parent of a path, which is empty for the root, and its name.

@@ -69,7 +69,7 @@ impl Model {
             .iter()
             .take(board.setup_len());
         setup
-            .any(|it| matches!(it.intervention, SimAction::Loop { .. }))
+            .any(|step| matches!(step.intervention, SimAction::Loop { .. }))
             .then_some(board)
     }
 
@@ -116,22 +116,22 @@ impl Model {
     /// All that the buttons of the challenge or the scene offer.
     pub fn choices(&self) -> Vec<Choice> {
         let mut choices = self.all_choices();
-        choices.retain(|it| !it.button.is_retired);
+        choices.retain(|choice| !choice.button.is_retired);
         choices
     }
 
     fn all_choices(&self) -> Vec<Choice> {
         let attempt = self.course.attempt.as_ref();
-        let board = attempt.map(|it| it.board).or_else(|| self.scene());
+        let board = attempt.map(|attempt| attempt.board).or_else(|| self.scene());
         let (sim, mut choices) = (self.sim(), Vec::new());
-        for button in board.into_iter().flat_map(|it| &it.buttons) {
+        for button in board.into_iter().flat_map(|board| &board.buttons) {
             let mut offer = |variable: &str, target: String, nodes, client| {
                 if !button.script.contains(variable) {
                     return;
                 }
                 let word = target.to_ascii_lowercase();
                 let script = button.script.replace(variable, &word.replace('-', " "));
-                let is_possible = script.split(';').take(1).any(|it| self.is_possible(it));
+                let is_possible = script.split(';').take(1).any(|line| self.is_possible(line));
                 let id = format!("{}-{word}", button.name);
                 choices.push(Choice {
                     button,
@@ -154,7 +154,7 @@ impl Model {
             }
             if choices
                 .last()
-                .is_none_or(|it| it.button.name != button.name)
+                .is_none_or(|last| last.button.name != button.name)
             {
                 let script = button.script;
                 choices.push(Choice {
@@ -165,7 +165,7 @@ impl Model {
                     client: None,
                     is_possible: script.is_empty()
                         || self.has_candidate(script)
-                        || script.split(';').any(|it| self.is_possible(it)),
+                        || script.split(';').any(|line| self.is_possible(line)),
                     script: script.to_owned(),
                 });
             }
@@ -175,7 +175,7 @@ impl Model {
 
     /// Whether a script is aimed at the holder of something, and a client can become that.
     fn has_candidate(&self, script: &str) -> bool {
-        let running = self.sim().clients().filter(|it| it.attached && !it.paused);
+        let running = self.sim().clients().filter(|client| client.attached && !client.paused);
         let mut recipes = running.flat_map(|client| self.sim().statuses(client.id));
         recipes.any(|(kind, path, _)| {
             kind != RecipeKind::Producer && script.starts_with(&format!("awake {path} "))
@@ -199,7 +199,7 @@ impl Model {
 
     fn possible(&self, id: &str) -> Option<Choice> {
         let mut choices = self.all_choices().into_iter();
-        choices.find(|it| it.id == id && it.is_possible)
+        choices.find(|choice| choice.id == id && choice.is_possible)
     }
 
     /// Runs the script of a choice, and returns its button, unless that is impossible now.
@@ -219,12 +219,12 @@ impl Model {
     /// Whether a script line would change anything.
     fn is_possible(&self, line: &str) -> bool {
         let sim = self.sim();
-        let is_frozen = |id: ClientId| sim.clients().find(|it| it.id == id).map(|it| it.paused);
+        let is_frozen = |id: ClientId| sim.clients().find(|client| client.id == id).map(|client| client.paused);
         let is_rule = self
             .course
             .attempt
             .as_ref()
-            .is_some_and(|it| it.board.is_rule());
+            .is_some_and(|attempt| attempt.board.is_rule());
         self.meant(line)
             .iter()
             .any(|intervention| match *intervention {
@@ -243,13 +243,13 @@ impl Model {
                 // A client that has lost its connection knows better than to use its lock.
                 SimAction::Store { client, .. } => {
                     sim.tokens(client).next().is_some()
-                        && sim.clients().any(|it| it.id == client && it.attached)
+                        && sim.clients().any(|view| view.id == client && view.attached)
                 }
                 // Two writes of one value could not be told apart in the picture of the damage.
                 SimAction::Client {
                     request: Request::Write(_),
                     ..
-                } if is_rule => sim.actions().all(|it| it.intervention != *intervention),
+                } if is_rule => sim.actions().all(|action| action.intervention != *intervention),
                 SimAction::KillClient(client)
                 | SimAction::Client { client, .. }
                 | SimAction::Recipe { client, .. } => is_frozen(client).is_some(),

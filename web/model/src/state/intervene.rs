@@ -232,7 +232,7 @@ impl Model {
     fn sides(&self, leader: Option<NodeId>) -> [Vec<NodeId>; 2] {
         let mut minority: Vec<NodeId> = self.sim().nodes().collect();
         let timeout = |id: &NodeId| {
-            let timer = self.cluster().member(*id).map(|it| it.election_timer);
+            let timer = self.cluster().member(*id).map(|member| member.election_timer);
             timer.map(|(armed, due)| due.since(armed))
         };
         let is_voter = |id: &NodeId| Some(*id) != leader && votes(self.sim(), *id);
@@ -271,7 +271,7 @@ impl Model {
             None => Some(SimAction::Restart(*id)),
             Some(_) => cluster.is_paused(*id).then_some(SimAction::Resume(*id)),
         };
-        let revive = |id| match self.sim().clients().find(|it| it.id == id) {
+        let revive = |id| match self.sim().clients().find(|client| client.id == id) {
             Some(client) => client.paused.then_some(SimAction::ResumeClient(id)),
             None => self.opening_of(id).cloned(),
         };

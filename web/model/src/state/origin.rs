@@ -85,11 +85,11 @@ impl Model {
         let request = Request::Write(Op::create(OTTER, value, CreateMode::Persistent));
         self.run.act(SimAction::OpenClient { client, node });
         self.run.act(SimAction::Client { client, request });
-        self.run_to_first(|sim| sim.clients().all(|it| it.pending == 0));
+        self.run_to_first(|sim| sim.clients().all(|client| client.pending == 0));
         self.run.act(SimAction::CloseClient(client));
         let is_settled = |sim: &Sim| {
-            let last = sim.node(node).map(|it| it.last().index);
-            let has_all = |id| sim.node(id).map(|it| it.applied()) == last;
+            let last = sim.node(node).map(|view| view.last().index);
+            let has_all = |id| sim.node(id).map(|view| view.applied()) == last;
             sim.clients().next().is_none() && sim.nodes().all(has_all)
         };
         self.run_to_first(is_settled);

@@ -123,7 +123,7 @@ impl Model {
         // The judgement lags behind, so it may be about a moment that has since been rewound.
         let has_no_order =
             matches!(self.judged.order, Judgement::Broken { at, .. } if at <= sim.now());
-        let first = sim.counterexamples().first().map(|it| it.property);
+        let first = sim.counterexamples().first().map(|found| found.property);
         first.or(has_no_order.then_some(Property::Linearizable))
     }
 

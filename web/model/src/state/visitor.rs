@@ -200,7 +200,7 @@ fn draw_a_stroke(model: &mut Model, rng: &mut Rng) {
 }
 
 fn visitors() -> u64 {
-    std::env::var("OTTERKEEPER_VISITORS").map_or(VISITORS, |it| it.parse().unwrap())
+    std::env::var("OTTERKEEPER_VISITORS").map_or(VISITORS, |count| count.parse().unwrap())
 }
 
 fn pick<T>(rng: &mut Rng, items: impl IntoIterator<Item = T>) -> T {
@@ -319,10 +319,10 @@ fn follow_own_link(model: &mut Model, findings: &mut Findings) {
     while reader.is_at_work() {
         reader.frame(16.0);
     }
-    let [sent, read] = [&mut *model, &mut reader].map(|it| {
-        it.judge();
-        let cells = Vec::from_iter(it.log_table().rows.into_iter().map(|row| row.cells));
-        (it.digest(), it.shows_tree(), it.narration().text, cells)
+    let [sent, read] = [&mut *model, &mut reader].map(|side| {
+        side.judge();
+        let cells = Vec::from_iter(side.log_table().rows.into_iter().map(|row| row.cells));
+        (side.digest(), side.shows_tree(), side.narration().text, cells)
     });
     if sent != read {
         findings.add(

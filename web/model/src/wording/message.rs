@@ -16,7 +16,7 @@ pub fn end(words: &Words, end: End) -> String {
 
 /// The kind of a message and its ends.
 pub fn flight(words: &Words, flight: &Packet) -> String {
-    let [from, to] = [flight.from, flight.to].map(|it| end(words, it));
+    let [from, to] = [flight.from, flight.to].map(|side| end(words, side));
     let what = kind(words, &flight.body);
     words.with("stage-message", &args![what, from, to])
 }

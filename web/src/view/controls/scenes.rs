@@ -8,7 +8,7 @@ use crate::model_handle::ModelHandle;
 
 pub(crate) fn chooser(handle: &ModelHandle, model: &Model) -> Html {
     let scenes = boards::scenes().map(|board| {
-        let is_chosen = model.scene().is_some_and(|it| it.key() == board.key());
+        let is_chosen = model.scene().is_some_and(|scene| scene.key() == board.key());
         html! {
             <button data-testid={board.key()} aria-current={is_chosen.then_some("true")} onclick={handle.on(Game::Scene(board.name().into()))}>
                 { model.words.get(board.key()) }

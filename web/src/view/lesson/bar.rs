@@ -53,7 +53,7 @@ pub(super) fn styled(model: &Model, text: &str) -> Html {
         Piece::Code => html! { <code>{ text }</code> },
         Piece::Client => {
             let letter = text.bytes().next().filter(|_| model.shows_tree());
-            let style = letter.map(|it| colour(ClientId(it.to_ascii_lowercase().into())));
+            let style = letter.map(|letter| colour(ClientId(letter.to_ascii_lowercase().into())));
             html! { <b class="of-client" {style}>{ text }</b> }
         }
         Piece::Node(id) => {

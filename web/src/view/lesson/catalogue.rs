@@ -24,8 +24,8 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
     let words = &model.words;
     let taught = lessons();
     let is_finished = |lesson: &Lesson| steps_done(model, lesson) >= lesson.steps.len();
-    let next = taught.iter().position(|it| !is_finished(it));
-    let finished = taught.iter().filter(|it| is_finished(it)).count() as u64;
+    let next = taught.iter().position(|lesson| !is_finished(lesson));
+    let finished = taught.iter().filter(|lesson| is_finished(lesson)).count() as u64;
     let tile_of = |place: usize, lesson: &Lesson| {
         let (done, all) = (steps_done(model, lesson), lesson.steps.len());
         let progress = (done > 0 && done < all).then(|| format!("{done}/{all}"));
@@ -58,7 +58,7 @@ pub(crate) fn catalogue(handle: &ModelHandle, model: &Model) -> Html {
         )
     };
     let [challenges, rules] = [false, true].map(|is_rule| {
-        let boards = boards::challenges().filter(|it| it.is_rule() == is_rule);
+        let boards = boards::challenges().filter(|board| board.is_rule() == is_rule);
         (1..).zip(boards).map(challenge).collect()
     });
     let mut shelves = Vec::from(subjects);
@@ -118,7 +118,7 @@ fn tile(
     html! {
         <li>
             <button class={classes!("choice", is_next.then_some("go"))} data-testid={key.to_owned()} {onclick}>
-                { mark }<span>{ model.words.get(key) }{ for progress.map(|it| html! { <small>{ it }</small> }) }</span>
+                { mark }<span>{ model.words.get(key) }{ for progress.map(|text| html! { <small>{ text }</small> }) }</span>
             </button>
         </li>
     }

@@ -24,8 +24,8 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
         let made = attempt
             .moves
             .iter()
-            .filter_map(|id| choices.iter().find(|it| it.id == *id));
-        let moves = Vec::from_iter(made.map(|it| name(model, it))).join(", ");
+            .filter_map(|id| choices.iter().find(|choice| choice.id == *id));
+        let moves = Vec::from_iter(made.map(|choice| name(model, choice))).join(", ");
         Some(words.with("challenge-shown", &args![moves]))
     } else if attempt.is_solved() {
         Some(score(if count < board.par() {
@@ -47,7 +47,7 @@ pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Htm
         <div class="lesson-bar challenge" id="challenge" tabindex="-1" data-testid="challenge" data-state={state} data-moves={count.to_string()}>
             <div class="where"><h2>{ words.get(board.key()) }</h2><output>{ score("challenge-moves") }</output></div>
             <div class="saying" aria-live="polite">
-                { for verdict.map(|it| html! { <div class="score" data-testid="challenge-verdict">{ it }</div> }) }
+                { for verdict.map(|verdict| html! { <div class="score" data-testid="challenge-verdict">{ verdict }</div> }) }
                 <p data-testid="challenge-text">{ styled(model, &words.get(&format!("{}-{part}", board.key()))) }</p>
             </div>
             { if attempt.takes_moves() { moves(handle, model, attempt, &choices) } else { onward(handle, model, key, action) } }
@@ -75,9 +75,9 @@ fn name(model: &Model, choice: &Choice) -> String {
 
 /// A row of moves, and a row with the targets of the picked one.
 fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choice]) -> Html {
-    let aimed = || choices.iter().filter(|it| !it.target.is_empty());
-    let picked = aimed().find(|it| attempt.picked.is_none_or(|name| name == it.button.name));
-    let picked = picked.map(|it| it.button.name);
+    let aimed = || choices.iter().filter(|choice| !choice.target.is_empty());
+    let picked = aimed().find(|choice| attempt.picked.is_none_or(|name| name == choice.button.name));
+    let picked = picked.map(|choice| choice.button.name);
     // A button that is really disabled would lose the keyboard's focus as soon as it is pressed.
     let press = |choice: &Choice, label: String| {
         html! {
@@ -89,7 +89,7 @@ fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choi
         .board
         .buttons
         .iter()
-        .filter(|button| aimed().any(|it| it.button.name == button.name));
+        .filter(|button| aimed().any(|choice| choice.button.name == button.name));
     let kinds = kinds.map(|button| {
         let is_picked = picked == Some(button.name);
         html! {
@@ -99,11 +99,11 @@ fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choi
     });
     let plain = choices
         .iter()
-        .filter(|it| it.target.is_empty())
-        .map(|it| press(it, name(model, it)));
+        .filter(|choice| choice.target.is_empty())
+        .map(|choice| press(choice, name(model, choice)));
     let targets = aimed()
-        .filter(|it| picked == Some(it.button.name))
-        .map(|it| press(it, it.target.clone()));
+        .filter(|choice| picked == Some(choice.button.name))
+        .map(|choice| press(choice, choice.target.clone()));
     let (kinds, prompt) = match &attempt.board.buttons[..] {
         [only] => (None, only.key()),
         _ => (
@@ -122,7 +122,7 @@ fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choi
 /// The label and the action of the button that follows an attempt.
 fn sequel(attempt: &Attempt) -> (&'static str, Action) {
     let next = boards::challenges()
-        .skip_while(|it| it.key() != attempt.board.key())
+        .skip_while(|board| board.key() != attempt.board.key())
         .nth(1);
     match next {
         _ if attempt.is_solution || !attempt.is_solved() => (

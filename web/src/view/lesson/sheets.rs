@@ -60,7 +60,7 @@ pub(crate) fn Document(props: &DocumentProps) -> Html {
     let inside = match &props.sheet {
         Sheet::Teachers => teachers(words),
         Sheet::Server => server(words),
-        Sheet::Lesson(name) if let Some(board) = challenges().find(|it| it.name() == name) => {
+        Sheet::Lesson(name) if let Some(board) = challenges().find(|board| board.name() == name) => {
             let text = |part| markup::plain(words, &words.get(&format!("{}-{part}", board.key())));
             html! { <><h1>{ words.get(board.key()) }</h1><p>{ ["goal", "hint", "why"].map(text).join(" ") }</p></> }
         }
@@ -99,7 +99,7 @@ fn server(words: &Words) -> Html {
     ];
     let steps = steps.map(|(key, code)| html! { <li>{ words.get(key) }<pre>{ code }</pre></li> });
     // Whoever publishes the page says where the project lives.
-    let source = dom::element("source").and_then(|it| it.get_attribute("href"));
+    let source = dom::element("source").and_then(|element| element.get_attribute("href"));
     let source = source.map(|href| html! { <a {href}>{ words.get("real-source") }</a> });
     html! { <><h1>{ words.get("real") }</h1><p>{ words.get("real-intro") }</p>{ for source }<ol>{ for steps }</ol></> }
 }
@@ -111,7 +111,7 @@ fn texts(words: &Words, lesson: &Lesson) -> (Vec<(String, Vec<String>)>, [String
     for passage in transcript(lesson, words.lang) {
         let place = [QUESTION, ANSWER, BREAK]
             .iter()
-            .position(|it| *it == passage.screen);
+            .position(|screen| *screen == passage.screen);
         if let Some(place) = place {
             closing[place] = passage.text;
             continue;

@@ -174,7 +174,7 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
     let waits = report
         .waits
         .iter()
-        .map(|it| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, it) }</p> });
+        .map(|waits| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, waits) }</p> });
     let warnings: Vec<Html> = warnings.chain(waits).collect();
     html! {
         <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ words.get(model.role_key(id)) }</small>{ close }</div>{ warnings }<dl class="facts">{ for facts }</dl>{ links(words, report) }</>

@@ -111,7 +111,7 @@ fn node_facts(model: &Model, member: &MemberView) -> Vec<(&'static str, String)>
         // A member that may not vote has no timer.
         Time::NEVER => words.get("fact-none"),
         due => {
-            let [left, all] = [now, armed].map(|it| due.since(it).as_ms());
+            let [left, all] = [now, armed].map(|time| due.since(time).as_ms());
             words.with("fact-timer-value", &args![left, all])
         }
     };

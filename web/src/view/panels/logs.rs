@@ -85,14 +85,14 @@ fn Row(props: &RowProps) -> Html {
     let (model, row) = (props.handle.read(), &props.row);
     // Cells have no keys: under load all indexes change between two drawings, and reusing the
     // elements is much cheaper.
-    let cells = row.cells.iter().enumerate().map(|(place, it)| {
+    let cells = row.cells.iter().enumerate().map(|(place, shown)| {
         let width = match props.columns.get(place) {
             Some(column) if column.is_sliver => "narrow sliver",
             Some(column) if column.first < column.last => "narrow folded",
             Some(column) if !column.is_labelled => "narrow",
             _ => "labelled",
         };
-        html! { <td class={classes!(width, (row.edge == Some(place)).then_some("edge"))}>{ cell(&model.words, it) }</td> }
+        html! { <td class={classes!(width, (row.edge == Some(place)).then_some("edge"))}>{ cell(&model.words, shown) }</td> }
     });
     let select = props.handle.on(Ui::Select(Some(Selection::Node(row.node))));
     let name = html! { <><b>{ &props.name }</b>{ " " }{ &props.role }</> };

@@ -158,7 +158,7 @@ fn many(event: &SimEvent) -> Option<&'static str> {
 }
 
 fn speaker(event: &SimEvent) -> Option<ClientId> {
-    client_event(&event.what).map(|it| it.0)
+    client_event(&event.what).map(|event| event.0)
 }
 
 /// The client that an event reports to be disconnected.

@@ -35,12 +35,12 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
         layout
             .islands
             .first()
-            .is_some_and(|it| !it.nodes.contains(id))
+            .is_some_and(|island| !island.nodes.contains(id))
     });
     let links = pairs.filter(|(from, to)| from != to).map(|(from, to)| {
         let (sender, sinks) = (cluster.member(from), layout.are_apart(from, to));
         let leads =
-            sender.is_some_and(|it| it.role == Role::Leader) && cluster.member(to).is_some();
+            sender.is_some_and(|sender| sender.role == Role::Leader) && cluster.member(to).is_some();
         let is_drawn =
             leads && (!sinks || stranded == Some(from) && !layout.is_obstructed(from, to));
         let link = LinkProps {

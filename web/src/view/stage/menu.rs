@@ -86,13 +86,13 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         let choices = model
             .choices()
             .into_iter()
-            .filter(|it| it.is_possible && attempt.takes_moves());
+            .filter(|choice| choice.is_possible && attempt.takes_moves());
         let own =
-            choices.filter(|it| node.map_or(it.client == client, |id| it.nodes.contains(&id)));
-        own.map(|it| {
-            let link = (it.nodes.len() > 1).then(|| format!(" {}", it.target));
-            let name = html! { <b>{ words.get(&it.button.key()) }{ for link }</b> };
-            item(&it.id, Game::Press(it.id.clone()).into(), name)
+            choices.filter(|choice| node.map_or(choice.client == client, |id| choice.nodes.contains(&id)));
+        own.map(|choice| {
+            let link = (choice.nodes.len() > 1).then(|| format!(" {}", choice.target));
+            let name = html! { <b>{ words.get(&choice.button.key()) }{ for link }</b> };
+            item(&choice.id, Game::Press(choice.id.clone()).into(), name)
         })
         .collect()
     } else {
@@ -111,7 +111,7 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
 }
 
 fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {
-    let view = model.cluster().clients().find(|it| it.id == id);
+    let view = model.cluster().clients().find(|client| client.id == id);
     let Some(view) = view else {
         return vec![entry("restart", "", "client-restart", Client::Restart(id))];
     };
@@ -209,26 +209,26 @@ fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
     // The inspector shows the very node whose menu this is.
     let inspector = element("slot")
         .filter(|_| !model.ui.narrow)
-        .map(|it| it.get_bounding_client_rect());
+        .map(|slot| slot.get_bounding_client_rect());
     let edge = inspector
-        .filter(|it| it.width() > 0.0)
-        .map_or(window.width(), |it| it.left());
+        .filter(|bounds| bounds.width() > 0.0)
+        .map_or(window.width(), |bounds| bounds.left());
     let is_free = |left: &f64| {
         let right = left + WIDTH;
         let is_clear = otters
             .iter()
-            .all(|it| it.right() <= *left || right <= it.left());
+            .all(|bounds| bounds.right() <= *left || right <= bounds.left());
         is_clear && 0.0 <= *left && right <= edge
     };
     let distance = |left: &f64| (2.0 * left + WIDTH - node.left() - node.right()).abs();
     let columns = otters
         .iter()
-        .flat_map(|it| [it.right() + GAP, it.left() - GAP - WIDTH]);
+        .flat_map(|bounds| [bounds.right() + GAP, bounds.left() - GAP - WIDTH]);
     let closest = columns
         .filter(is_free)
         .min_by(|a, b| distance(a).total_cmp(&distance(b)));
     let Some(left) = closest else {
-        let lowest = otters.iter().map(|it| it.bottom()).fold(0.0, f64::max);
+        let lowest = otters.iter().map(|bounds| bounds.bottom()).fold(0.0, f64::max);
         let height = (window.height() - lowest - 2.0 * GAP).max(LEAST);
         return Some(("below", format!("max-height:{height:.0}px")));
     };

@@ -49,7 +49,7 @@ pub(super) fn aside(model: &Model) -> Option<Html> {
         .course
         .lesson
         .as_ref()
-        .filter(|it| it.number <= 4 && !model.playback.playing)?;
+        .filter(|progress| progress.number <= 4 && !model.playback.playing)?;
     let cluster = model.cluster();
     let mut members = cluster
         .members()

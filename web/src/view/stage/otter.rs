@@ -82,7 +82,7 @@ impl OtterProps {
         let waiting: Vec<Shape> = withheld
             .iter()
             .filter(|_| model.ui.more)
-            .map(|it| shape::of_raft(&it.message))
+            .map(|withheld| shape::of_raft(&withheld.message))
             .collect();
         let is_real = model.is_real();
         let is_watched = model.shows_live() || model.recorded.is_some();
@@ -128,11 +128,11 @@ impl OtterProps {
                 .course
                 .lesson
                 .as_ref()
-                .is_some_and(|it| it.moment == Some(id)),
+                .is_some_and(|progress| progress.moment == Some(id)),
             is_dragged: model.stage.moved.of(id.0) != (0.0, 0.0),
             is_small: model.stage.is_small(&layout),
             has_tag: layout.aspect.pick([true, true, false, false]),
-            has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
+            has_timer: !is_real && member.is_some_and(|member| member.role != Role::Leader),
             restart: (member.is_none() && !is_watched && model.course.attempt.is_none())
                 .then(|| layout.restart_button()),
             speech_text,
@@ -157,7 +157,7 @@ pub(crate) fn form_of(cluster: &dyn ClusterView, id: NodeId) -> &'static str {
 
 /// The class that gives a node its colour.
 pub(super) fn hue(member: Option<MemberView>) -> String {
-    member.map_or_else(|| "dead".into(), |it| term_class(it.term.0))
+    member.map_or_else(|| "dead".into(), |member| term_class(member.term.0))
 }
 
 #[component]
@@ -266,7 +266,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         let name = html! { <><tspan class="strong">{ words.with("otter-name", &args![node = otter.id.0]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
         html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
     } else if otter.is_detailed {
-        let term = state.map(|it| format!(" \u{b7} {it}")).unwrap_or_default();
+        let term = state.map(|state| format!(" \u{b7} {state}")).unwrap_or_default();
         html! { <>{ plate("plate", at(0.0, 56.0), at(92.0, 28.0), 14) }{ text("tag-text strong", at(0.0, 56.0), format!("{}{term}", otter.id)) }</> }
     } else {
         html! { <>{ plate("plate", at(0.0, 52.0), at(34.0, 26.0), 13) }{ text("tag-text strong", at(0.0, 52.0), otter.id.to_string()) }</> }

@@ -126,7 +126,7 @@ fn point(size: Point, event: &PointerEvent) -> Option<Point> {
 }
 
 fn draw(points: &[Point]) {
-    let points = Vec::from_iter(points.iter().map(|it| it.pair()));
+    let points = Vec::from_iter(points.iter().map(|point| point.pair()));
     let path = match points.is_empty() {
         true => String::new(),
         false => format!("M{}", points.join("L")),

@@ -27,7 +27,7 @@ pub(super) fn scenery(model: &Model, layout: &Layout) -> Html {
     let islands = layout.islands.iter().enumerate().map(|(place, island)| {
         let borders = |side: f64| {
             let edge = island.middle.plus(side * island.size.x / 2.0, 0.0);
-            let is_beside = |it: &Channel| it.is_upright && it.middle.distance(edge) < it.width;
+            let is_beside = |channel: &Channel| channel.is_upright && channel.middle.distance(edge) < channel.width;
             layout.channels.iter().any(is_beside)
         };
         let tilt = f64::from(layout.is_split()) * [-1.5, 2.0][place % 2];

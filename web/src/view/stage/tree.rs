@@ -141,7 +141,7 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
         let onkeydown = opens_menu(handle, Ui::Menu(Some(id)));
         html! {
             <g key={id.0} class={classes!("node", "little", hue(member), cluster.is_isolated(id).then_some("adrift"))} transform={format!("{} scale({:.2})", spot.translate(), apart / 84.0)}>
-                <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={role} data-term={member.map(|it| it.term.0.to_string())} tabindex="0" role="button" aria-label={label} onclick={handle.on(Ui::Menu(Some(id)))} {onkeydown}>
+                <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={role} data-term={member.map(|member| member.term.0.to_string())} tabindex="0" role="button" aria-label={label} onclick={handle.on(Ui::Menu(Some(id)))} {onkeydown}>
                     <circle class="halo" r="44" /><circle class="body" cy="10" r="30" />
                     <g transform="translate(0 -24)">{ head(role, role == "leader" && model.leader() != Some(id)) }</g>
                     { for has_room.then(|| text("number", at(0.0, 28.0), id.0.to_string())) }

@@ -50,15 +50,15 @@ const NEAR: Group = Group {
 pub(super) const GROUPS: &[Group] = &[
     Group {
         loads: &[
-            (|_| "writes of 100 B, 1 x 1".into(), |it| it.even(&["-c=1"])),
-            (|_| "writes of 100 B, 64 x 16".into(), |it| it.peak()),
+            (|_| "writes of 100 B, 1 x 1".into(), |stage| stage.even(&["-c=1"])),
+            (|_| "writes of 100 B, 64 x 16".into(), |stage| stage.peak()),
             (
                 |_| "reads of 100 B, 64 x 16".into(),
-                |it| it.even(&["-c=64", "-w=16", "--reads=100"]),
+                |stage| stage.even(&["-c=64", "-w=16", "--reads=100"]),
             ),
             (
                 |_| "create 10 %, set 40 %, get 40 %, delete 10 %, 64 x 16".into(),
-                |it| it.even(&["-c=64", "-w=16", "--reads=50", "--churn"]),
+                |stage| stage.even(&["-c=64", "-w=16", "--reads=50", "--churn"]),
             ),
             (
                 |scale| {
@@ -68,19 +68,19 @@ pub(super) const GROUPS: &[Group] = &[
                         OVERLOAD.1
                     )
                 },
-                |it| it.overload(),
+                |stage| stage.overload(),
             ),
             (
                 |scale| format!("{} writes of 900 kB at the leader", LARGE_WRITES * scale),
-                |it| it.large_writes(0),
+                |stage| stage.large_writes(0),
             ),
             (
                 |scale| format!("{} writes of 900 kB at a follower", LARGE_WRITES * scale),
-                |it| it.large_writes(1),
+                |stage| stage.large_writes(1),
             ),
             (
                 |scale| format!("a session with {} ephemerals closes", EPHEMERALS * scale),
-                |it| it.close(),
+                |stage| stage.close(),
             ),
         ],
         ..NEAR
@@ -94,7 +94,7 @@ pub(super) const GROUPS: &[Group] = &[
                     VALUES * scale
                 )
             },
-            |it| it.overwrite_degraded(),
+            |stage| stage.overwrite_degraded(),
         )],
         ..NEAR
     },
@@ -103,7 +103,7 @@ pub(super) const GROUPS: &[Group] = &[
         warms_up: false,
         loads: &[(
             |scale| format!("{} TLS clients reconnect at once", TLS_CLIENTS * scale),
-            |it| it.reconnect(),
+            |stage| stage.reconnect(),
         )],
         ..NEAR
     },
@@ -117,7 +117,7 @@ pub(super) const GROUPS: &[Group] = &[
                     MISSED.0 * MISSED.1 * scale / 1_000_000
                 )
             },
-            |it| it.catch_up(),
+            |stage| stage.catch_up(),
         )],
         ..NEAR
     },
@@ -305,14 +305,14 @@ impl<'a> Stage<'a> {
         for first in (0..count).step_by(100) {
             let mut numbers = first..first + 100;
             let write = |number| create(&format!("/{number}"), &data, PERSISTENT);
-            (numbers.clone()).try_for_each(|it| writer.send(CREATE, &write(it)))?;
+            (numbers.clone()).try_for_each(|number| writer.send(CREATE, &write(number)))?;
             numbers.try_for_each(|_| writer.answer())?;
         }
         let last = format!("/{}", count - 1);
         beside_reader(&self.ensemble.pids(), &leader, || {
             let begun = Instant::now();
             self.ensemble.restart(place)?;
-            while !Client::open(&far).is_ok_and(|mut it| it.finds(&last).unwrap_or(false)) {
+            while !Client::open(&far).is_ok_and(|mut client| client.finds(&last).unwrap_or(false)) {
                 if CATCH_UP_LIMIT < begun.elapsed() {
                     bail!("it has not caught up after {CATCH_UP_LIMIT:?}");
                 }

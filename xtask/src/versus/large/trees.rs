@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn each_number_has_its_own_path() {
         for tree in SHAPES {
-            let paths = BTreeSet::from_iter((0..6_000).map(|it| (tree.path)(it, 6_000)));
+            let paths = BTreeSet::from_iter((0..6_000).map(|number| (tree.path)(number, 6_000)));
             assert_eq!(paths.len(), 6_000, "{}", tree.name);
         }
     }

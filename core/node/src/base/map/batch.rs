@@ -67,7 +67,7 @@ fn find_nearest<T: Item>(searches: &mut [Search<'_, '_, T>]) {
             Node::Inner(page) => page.items[it.slot].key(),
         };
     }
-    for bytes in searches.iter().map(|it| it.nearest.rest) {
+    for bytes in searches.iter().map(|search| search.nearest.rest) {
         if let [first, .., last] = bytes {
             black_box(first ^ bytes[bytes.len() / 2] ^ last);
         }

@@ -129,7 +129,7 @@ fn run(step: Step, map: &mut Map<Pair>, model: &mut Model) {
                 .map(|(place, pair)| (place, pair.clone()));
             if let Some((place, pair)) = &found {
                 assert_eq!(map.at(*place), Some(pair));
-                assert_eq!(map.update(*place, |it| it.clone()), *pair);
+                assert_eq!(map.update(*place, |item| item.clone()), *pair);
             }
             let there = map.get_mut(key.key());
             assert_eq!(found.map(|(_, pair)| pair).as_ref(), there.as_deref());
@@ -218,8 +218,8 @@ fn a_search_reads_one_key_wherever_the_keys_differ() {
 
     let reads = Cell::new(0);
     for per_folder in [1, 7, 100, 20_000] {
-        let pair = |it: usize| {
-            let path = alloc::format!("/{:05}/partitions/{it:05}/state", it / per_folder);
+        let pair = |number: usize| {
+            let path = alloc::format!("/{:05}/partitions/{number:05}/state", number / per_folder);
             Pair(4, path, 0)
         };
         let mut map = Map::new();

@@ -157,7 +157,7 @@ impl Unsent {
         own: usize,
         now: impl FnOnce() -> Time,
     ) -> bool {
-        let is_called = self.called > 0 && self.readers.get(&id).is_some_and(|it| it.called > 0);
+        let is_called = self.called > 0 && self.readers.get(&id).is_some_and(|reader| reader.called > 0);
         let is_admitted = if is_called || self.limits.allowance.is_none() {
             true
         } else if own >= self.limits.large || bytes < self.limits.large && own > 0 {
@@ -321,15 +321,15 @@ impl Unsent {
             // The grace period shrinks with the square of the excess, because events keep coming.
             let shrink = |time: u128| time * self.allowance as u128 / self.events as u128;
             let grace = Span(shrink(shrink(EVENT_GRACE.0.into())) as u64);
-            let watchers = || self.readers.iter().filter(|(_, it)| it.events() > 0);
+            let watchers = || self.readers.iter().filter(|(_, reader)| reader.events() > 0);
             let lag = |reader: &Reader| {
-                let taken_at = reader.progress.as_ref().map(|it| it.taken_at);
+                let taken_at = reader.progress.as_ref().map(|progress| progress.taken_at);
                 let idle = now.since(taken_at.unwrap_or(reader.events_since)) + grace;
                 reader.events() as u128 * u128::from(idle.0)
             };
-            let late = watchers().filter(|(_, it)| now >= it.events_since + grace);
+            let late = watchers().filter(|(_, reader)| now >= reader.events_since + grace);
             let Some((&id, _)) = late.max_by_key(|(_, reader)| lag(reader)) else {
-                let oldest = watchers().map(|(_, it)| it.events_since).min();
+                let oldest = watchers().map(|(_, reader)| reader.events_since).min();
                 self.events_deadline = oldest.unwrap_or(now) + grace;
                 return;
             };

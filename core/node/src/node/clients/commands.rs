@@ -122,7 +122,7 @@ impl Commands {
     }
 
     pub(super) fn is_bound(&self, origin: CommandOrigin) -> bool {
-        self.bound.iter().any(|(it, _)| *it == origin)
+        self.bound.iter().any(|(bound, _)| *bound == origin)
     }
 
     /// Removes the next bound command whose leader is gone.
@@ -160,7 +160,7 @@ impl Commands {
 
     /// Drops the commands of a connection that is gone.
     pub(super) fn forget(&mut self, conn: ConnId) {
-        self.bound.retain(|(it, _)| it.conn() != Some(conn));
+        self.bound.retain(|(bound, _)| bound.conn() != Some(conn));
         let sent = self.sent;
         let mut place = 0;
         let mut sent_left = sent;
@@ -183,7 +183,7 @@ impl Commands {
     /// Removes a command that has been applied or given up. Commands are applied in the order of
     /// the queue, so the search usually ends at the front.
     pub(super) fn settle(&mut self, origin: CommandOrigin, replica: &Replica) {
-        self.bound.retain(|(it, _)| *it != origin);
+        self.bound.retain(|(bound, _)| *bound != origin);
         let is_it = |pending: &Pending| pending.origin == origin;
         let Some(place) = self.queue.iter().position(is_it) else {
             return;
@@ -233,7 +233,7 @@ impl Commands {
 
     /// The next command to send, if the window has room for it.
     fn next(&self, window: u64) -> Option<&Pending> {
-        let fits = |it: &&Pending| self.sent_bytes == 0 || self.sent_bytes + it.weight() <= window;
+        let fits = |pending: &&Pending| self.sent_bytes == 0 || self.sent_bytes + pending.weight() <= window;
         self.queue.get(self.sent).filter(fits)
     }
 

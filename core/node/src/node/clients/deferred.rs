@@ -111,7 +111,7 @@ impl Clients {
             && read.kind == ReadKind::Children
             && flow::read_bytes(read, replica.machine.tree()) as u64 >= worthwhile
             // Without a lease, the reply would hold on to the copy until the next renewal.
-            && self.conns.get(&conn).is_some_and(|it| it.lease.allows(replica.now))
+            && self.conns.get(&conn).is_some_and(|client| client.lease.allows(replica.now))
     }
 
     /// Lets the driver build a reply if that is worthwhile, and returns whether it is.

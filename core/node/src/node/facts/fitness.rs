@@ -54,8 +54,8 @@ impl Node {
             let is_corrupt = self.snapshots.health.mismatch.is_some();
             (is_corrupt, facts.verdicts.is_disk_nearly_full)
         } else {
-            let peer = facts.peers.iter().find(|it| it.id == id);
-            peer.map_or((false, false), |it| (it.is_corrupt, it.lacks_room))
+            let peer = facts.peers.iter().find(|peer| peer.id == id);
+            peer.map_or((false, false), |peer| (peer.is_corrupt, peer.lacks_room))
         };
         let is_damaged = facts.damage.data || facts.damage.metadata;
         [
@@ -71,7 +71,7 @@ impl Node {
 
     /// Tells Raft which peers to avoid as successors, and hands over if this leader is unfit itself.
     pub(super) fn leave_leadership_to_the_fit(&mut self, effects: &mut Vec<Effect>) {
-        let peers = self.facts.peers.iter().map(|it| it.id);
+        let peers = self.facts.peers.iter().map(|peer| peer.id);
         let unfit = peers.filter(|id| self.unfitness(*id).any(Unfit::bars_leading));
         self.replica.raft.unfit = unfit.collect();
 

@@ -46,7 +46,7 @@ impl Round {
 
     /// One slice at a time leaves room for clients, unless they create znodes faster than that.
     fn waits_for_entry(&self, replica: &Replica) -> bool {
-        self.proposed.is_some_and(|it| replica.applied.index < it) && !self.is_outrun(replica)
+        self.proposed.is_some_and(|index| replica.applied.index < index) && !self.is_outrun(replica)
     }
 }
 
@@ -96,7 +96,7 @@ impl Cleaning {
     pub(in crate::node) fn step(&mut self, replica: &mut Replica) {
         while replica.now >= self.deadline(replica) {
             self.clean_slice(replica);
-            if !self.round.as_ref().is_some_and(|it| it.is_outrun(replica)) {
+            if !self.round.as_ref().is_some_and(|round| round.is_outrun(replica)) {
                 break;
             }
         }
@@ -176,7 +176,7 @@ mod tests {
         let mut alone = Alone::with(|config| config.container_check = Span::from_ms(1_000));
         let (conn, ..) = alone.open();
         for second in 0..5 {
-            let creates = (0..2_500).map(|it| op(&format!("create -t 500 /{second}-{it}")));
+            let creates = (0..2_500).map(|number| op(&format!("create -t 500 /{second}-{number}")));
             alone.ask(conn, Request::Multi(creates.collect())).unwrap();
             alone.pass(1_000);
             assert!(expirables(&alone) <= 2_500, "in second {second}");

@@ -161,9 +161,9 @@ impl Raising {
             return Vec::new();
         }
         let members = replica.raft.configuration().members().iter();
-        let peers = members.filter(|it| it.id != replica.config.id);
-        let silent = peers.filter(|it| !self.supporters.contains(&(it.id, it.replica)));
-        silent.map(|it| it.id).collect()
+        let peers = members.filter(|member| member.id != replica.config.id);
+        let silent = peers.filter(|member| !self.supporters.contains(&(member.id, member.replica)));
+        silent.map(|member| member.id).collect()
     }
 }
 

@@ -45,7 +45,7 @@ impl Members {
     /// Notes an operator's request that has just been applied.
     pub(in crate::node) fn note_request(&mut self, change: &Change, replica: &Replica) {
         let (members, entry) = (replica.machine.members(), replica.applied);
-        if members.pending().is_some_and(|it| it.at == entry.index) {
+        if members.pending().is_some_and(|pending| pending.at == entry.index) {
             let promotes =
                 |next: &Configuration| next.voters().any(|id| !votes_in(members.settled(), id));
             self.requested = members
@@ -68,12 +68,12 @@ impl Members {
         let request = self
             .requested
             .as_ref()
-            .filter(|it| it.entry == LogId { term, index })?;
+            .filter(|request| request.entry == LogId { term, index })?;
         let present = replica.raft.configuration();
         let left = present.changed(&request.change).ok()?;
         let only_removes = left.voters().count() < present.voters().count()
             && left.voters().all(|id| votes_in(present, id))
-            && left.members().iter().all(|it| present.has_replica(it));
+            && left.members().iter().all(|member| present.has_replica(member));
         let step = present.towards(&left).filter(|_| only_removes)?;
         // Another step may have changed the voters since the check.
         let is_checked = !request.promotes && left.voters().eq(request.checked.voters());
@@ -229,11 +229,11 @@ fn step_without_waiting(replica: &Replica) -> Option<Step> {
         .members()
         .iter()
         .filter(|member| member.role.votes() && !votes_in(target, member.id));
-    let ready = target.members().iter().map(|it| {
-        if votes_in(present, it.id) || raft.has_caught_up(it.id) {
-            it.clone()
+    let ready = target.members().iter().map(|member| {
+        if votes_in(present, member.id) || raft.has_caught_up(member.id) {
+            member.clone()
         } else {
-            it.with_role(MemberRole::Learner)
+            member.with_role(MemberRole::Learner)
         }
     });
     let next = Configuration::new(staying.cloned().chain(ready).collect());

@@ -29,7 +29,7 @@ impl Snapshots {
             && self.health.mismatch.is_none()
             && (self.taking.is_some() || replica.raft.is_cutting());
         self.hold = replica.raft.is_log_full.then(|| Hold {
-            since: self.hold.map_or(now, |it| it.since),
+            since: self.hold.map_or(now, |hold| hold.since),
             counted_until: now,
         });
     }

@@ -49,14 +49,14 @@ fn every_difference_after_a_lost_part_is_reported() {
             };
             let order = |path: &String| (path::depth(path), path.clone());
             let trees = [view.machine().tree(), salvage.machine.tree()];
-            for path in trees.iter().flat_map(|it| it.iter()).map(|it| it.to_path()) {
-                let is_lost = after.as_ref().is_none_or(|it| order(it) < order(&path))
-                    && before.as_ref().is_none_or(|it| order(&path) < order(it));
+            for path in trees.iter().flat_map(|tree| tree.iter()).map(|znode| znode.to_path()) {
+                let is_lost = after.as_ref().is_none_or(|last| order(last) < order(&path))
+                    && before.as_ref().is_none_or(|next| order(&path) < order(next));
                 if is_lost || salvage.losses.doubtful.contains(&path) {
                     reported += 1;
                     continue;
                 }
-                let [real, saved] = trees.map(|tree| tree.get(&path).map(|it| it.read()));
+                let [real, saved] = trees.map(|tree| tree.get(&path).map(|znode| znode.read()));
                 assert_eq!(real, saved, "seed {seed}, part {lost}, {path}");
                 assert!(trees[1].get(path::parent(&path)).is_some());
                 exact += 1;
@@ -82,7 +82,7 @@ fn a_recreated_parent_is_closed_although_all_survivors_are_open() {
         let tree = salvage.machine.tree();
         for path in salvage.losses.placeholders.iter().cloned() {
             let acl = tree.acl(tree.get(&path).unwrap().open().0.acl).unwrap();
-            assert!(acl.iter().all(|it| it.id.starts_with("lost-acl")), "{path}");
+            assert!(acl.iter().all(|entry| entry.id.starts_with("lost-acl")), "{path}");
             recreated.insert(path);
         }
     }

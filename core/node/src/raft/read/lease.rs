@@ -70,7 +70,7 @@ impl Raft {
     /// For how long this leader relies on a peer's last promise.
     pub(in crate::raft) fn lease_from(&self, peer: &Progress) -> Span {
         let own = self.config.election_min;
-        let length = match self.peer_promises.iter().find(|it| it.peer == peer.id) {
+        let length = match self.peer_promises.iter().find(|promise| promise.peer == peer.id) {
             _ if self.config.has_planted_bug(Flaw::PromisesAssumedEqual) => own,
             Some(promise) if peer.promised < promise.since => Span(0),
             Some(promise) => promise.length.min(own),
@@ -81,7 +81,7 @@ impl Raft {
 
     /// Notes how long a peer's promises last from now on.
     pub(crate) fn set_peer_promise(&mut self, since: Time, peer: NodeId, length: Span) {
-        self.peer_promises.retain(|it| it.peer != peer);
+        self.peer_promises.retain(|promise| promise.peer != peer);
         self.peer_promises.push(PeerPromise {
             peer,
             length,

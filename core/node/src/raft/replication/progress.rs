@@ -239,7 +239,7 @@ impl Progress {
     pub(in crate::raft) fn keeps_pace(&self, now: Time) -> bool {
         let is_copying = matches!(self.stream, Stream::Snapshot { .. });
         self.learner
-            .is_none_or(|it| it.steady >= 2 && now.since(it.begun) <= SLOW_ROUND && !is_copying)
+            .is_none_or(|learner| learner.steady >= 2 && now.since(learner.begun) <= SLOW_ROUND && !is_copying)
     }
 
     /// Begins the next round of a learner that has reached the goal of this one. The leader's log ends at

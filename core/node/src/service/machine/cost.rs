@@ -225,8 +225,8 @@ impl Machine {
         let (mut bytes, mut sampled, mut last) = (0, 0, ("", 0));
         for parent in children.take(SAMPLE).map(path::parent) {
             if parent != last.0 {
-                let data = self.tree.get(parent).and_then(|it| it.data());
-                last = (parent, data.map_or(0, |it| it.len() as u64));
+                let data = self.tree.get(parent).and_then(|znode| znode.data());
+                last = (parent, data.map_or(0, |data| data.len() as u64));
             }
             bytes += 2 * last.1;
             sampled += 1;
@@ -261,7 +261,7 @@ impl Machine {
                 ..
             } => owned(*session),
             LogCommand::Expire { sessions, .. } => {
-                sessions.iter().map(|it| owned(it.session)).sum()
+                sessions.iter().map(|ending| owned(ending.session)).sum()
             }
             LogCommand::Clean { znodes } => znodes.len() as u64,
             LogCommand::MarkSilent { sessions, .. } => sessions.len() as u64,

@@ -83,13 +83,13 @@ impl Members {
     /// The members once the pending change is complete.
     #[must_use]
     pub fn wanted(&self) -> &Configuration {
-        self.pending().map_or(&self.settled, |it| &it.target)
+        self.pending().map_or(&self.settled, |pending| &pending.target)
     }
 
     /// Whether the unfinished change is the one that an operator asked for with this origin.
     pub(crate) fn is_pending_for(&self, origin: Origin) -> bool {
         self.pending()
-            .is_some_and(|it| it.asker == Asker::Operator(origin))
+            .is_some_and(|pending| pending.asker == Asker::Operator(origin))
     }
 
     /// Whether the member with this number was removed, and not added again.

@@ -33,7 +33,7 @@ impl Machine {
             .members
             .pending()
             .filter(|_| self.has_lasting_changes());
-        pending.map_or(self.members.version, |it| it.at)
+        pending.map_or(self.members.version, |pending| pending.at)
     }
 
     /// Whether a change is pending that must end before members can be added.
@@ -41,7 +41,7 @@ impl Machine {
     pub fn blocks_additions(&self) -> bool {
         self.members
             .pending()
-            .is_some_and(|it| it.is_by_client() || !self.has_lasting_changes())
+            .is_some_and(|pending| pending.is_by_client() || !self.has_lasting_changes())
     }
 
     /// Records a finished step of a lasting change, so that all views of the members agree.
@@ -58,7 +58,7 @@ impl Machine {
         // A cancellation can come too late for a removal. That replica may be lost, so it stays
         // out.
         let mut wanted = pending.target.members().to_vec();
-        wanted.retain(|it| step.has_replica(it) || !members.settled.has_replica(it));
+        wanted.retain(|member| step.has_replica(member) || !members.settled.has_replica(member));
         let wanted = Configuration::new(wanted);
         let wanted = if wanted.is_sound() {
             wanted
@@ -175,8 +175,8 @@ impl Machine {
         let client = self
             .members
             .pending()
-            .filter(|it| it.is_by_client())
-            .map(|it| it.asker);
+            .filter(|pending| pending.is_by_client())
+            .map(|pending| pending.asker);
         let base = if client.is_some() {
             self.members.settled()
         } else {

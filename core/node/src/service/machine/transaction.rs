@@ -450,7 +450,7 @@ impl<'a> Transaction<'a> {
         let old = self.tree.take(path);
         let (facts, data_len) = old
             .as_ref()
-            .map(|it| (it.facts, it.data_len))
+            .map(|old| (old.facts, old.data_len))
             .unwrap_or_default();
         let acl = self.take_deferred(path).unwrap_or(facts).acl;
         let less = Usage {

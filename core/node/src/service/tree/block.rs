@@ -198,7 +198,7 @@ impl Block {
     }
 
     pub(super) fn path(&self, slot: usize) -> &str {
-        let all = || Box::new((0..self.len()).map(|it| self.entry(it).path()).collect());
+        let all = || Box::new((0..self.len()).map(|slot| self.entry(slot).path()).collect());
         &self.paths.0.get_or_init(all)[slot]
     }
 
@@ -220,7 +220,7 @@ impl Block {
     #[inline]
     fn candidates(&self, hash: u64) -> impl Iterator<Item = usize> {
         // Comparing all tags at once avoids a branch that the processor cannot predict.
-        let matches = self.tags.map(|it| u8::from(it == tag(hash)));
+        let matches = self.tags.map(|other| u8::from(other == tag(hash)));
         let (mut left, len) = (u128::from_le_bytes(matches), self.len());
         iter::from_fn(move || {
             let slot = left.trailing_zeros() as usize / 8;
@@ -367,7 +367,7 @@ impl Block {
     /// Replaces a range of the bytes, and moves the entries from slot `next` on.
     #[inline]
     fn splice(&mut self, next: usize, range: Range<usize>, pieces: &[&[u8]]) {
-        let (added, used) = (pieces.iter().map(|it| it.len()).sum::<usize>(), self.used());
+        let (added, used) = (pieces.iter().map(|piece| piece.len()).sum::<usize>(), self.used());
         let size = used - range.len() + added;
         match Arc::get_mut(&mut self.bytes) {
             Some(bytes) if size <= bytes.len() => {

@@ -33,9 +33,9 @@ impl Tree {
                 bytes: weight.bytes as i64,
             }) {
                 let group = self.children_from(path, first.name()).take(GROUP);
-                let weighed = group.map(|it| it.to_path()).map(|it| {
-                    let usage = self.usage(&it);
-                    (it, usage)
+                let weighed = group.map(|znode| znode.to_path()).map(|path| {
+                    let usage = self.usage(&path);
+                    (path, usage)
                 });
                 found.extend(weighed.filter(|(_, usage)| is_large(*usage)));
             }
@@ -74,7 +74,7 @@ mod tests {
             ));
         };
         // The descendants of `/t/a` sort after those of more than a group of its siblings.
-        let names = (0..600).flat_map(|it| [format!("/t/{it}"), format!("/t/a-{it}")]);
+        let names = (0..600).flat_map(|number| [format!("/t/{number}"), format!("/t/a-{number}")]);
         let names = Vec::from_iter(names.chain(["/t/a".into(), "/t/z".into()]));
         for name in &names {
             put(&mut tree, name, 1);

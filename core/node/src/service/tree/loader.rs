@@ -201,7 +201,7 @@ impl Tree {
         }
         let next = rest
             .next()
-            .map(|it| RepackCursor(it.key().first, it.key().rest.into()));
+            .map(|block| RepackCursor(block.key().first, block.key().rest.into()));
         for block in old {
             blocks.remove(block.key());
         }
@@ -222,8 +222,8 @@ struct Packer {
 impl Packer {
     fn push(&mut self, record: Record<&[u8]>, data_len: usize) {
         let key = record.key();
-        let is_full = |it: &Block| {
-            it.key().first != key.first || it.len() == PACKED_SLOTS || !it.has_room(record)
+        let is_full = |block: &Block| {
+            block.key().first != key.first || block.len() == PACKED_SLOTS || !block.has_room(record)
         };
         if self.open.as_ref().is_some_and(is_full) {
             self.close();
@@ -238,7 +238,7 @@ impl Packer {
     fn ends_before(&self, key: Key<'_>) -> bool {
         self.open
             .as_ref()
-            .is_none_or(|it| it.compare(it.len() - 1, key).is_lt())
+            .is_none_or(|block| block.compare(block.len() - 1, key).is_lt())
     }
 
     fn share(&mut self, block: Block) {

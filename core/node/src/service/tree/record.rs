@@ -164,7 +164,7 @@ impl<'a> Record<&'a [u8]> {
         let (facts, data) = decode(numbers, rest);
         // A number that is longer than it needs to be changes the total.
         let front = varint::length(key.first) + varint::length(path.len() as u64);
-        let lengths = numbers.iter().map(|it| varint::length(*it));
+        let lengths = numbers.iter().map(|number| varint::length(*number));
         let is_exact = numbers == encode(&facts, data)
             && front + lengths.sum::<usize>() + path.len() + rest.len() == bytes.len()
             && rest.len() == data.map_or(0, <[u8]>::len)

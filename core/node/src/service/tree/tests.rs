@@ -59,7 +59,7 @@ fn write(tree: &mut Tree, model: &mut Model, rng: &mut Rng, path: String, delete
         ..Facts::default()
     };
     if rng.below(100) < delete_percent {
-        assert_eq!(tree.take(&path).map(|it| it.record), model.remove(&key));
+        assert_eq!(tree.take(&path).map(|taken| taken.record), model.remove(&key));
     } else if rng.chance(300)
         && let Some((place, znode)) = tree.find(&path)
     {
@@ -82,10 +82,10 @@ fn check(tree: &Tree, model: &Model) {
     assert_eq!(tree.count(), model.len() as u64);
     assert_eq!(
         tree.record_bytes,
-        model.values().map(|it| it.0.len() as u64).sum::<u64>()
+        model.values().map(|record| record.0.len() as u64).sum::<u64>()
     );
     assert!(tree.is_digest_right());
-    assert!(tree.znodes.blocks.iter().all(|it| it.len() > 0));
+    assert!(tree.znodes.blocks.iter().all(|block| block.len() > 0));
     for (_, path) in model.keys() {
         tree.prefetch([path, "/absent", ""].into_iter(), true);
         let znode = tree.get(path).unwrap();
@@ -102,9 +102,9 @@ fn check(tree: &Tree, model: &Model) {
         let below = || {
             model
                 .values()
-                .filter(|it| it.path().starts_with(&*path::prefix(root)))
+                .filter(|record| record.path().starts_with(&*path::prefix(root)))
         };
-        let bytes = below().map(|it| length(it.data()) as i64).sum();
+        let bytes = below().map(|record| length(record.data()) as i64).sum();
         assert_eq!(
             tree.usage(root),
             Usage {
@@ -114,8 +114,8 @@ fn check(tree: &Tree, model: &Model) {
         );
         let children = below()
             .map(Record::path)
-            .filter(|it| path::parent(it) == root);
-        assert!(tree.children(root).map(|it| it.to_path()).eq(children));
+            .filter(|child| path::parent(child) == root);
+        assert!(tree.children(root).map(|child| child.to_path()).eq(children));
     }
 }
 
@@ -159,7 +159,7 @@ fn compare_with_model(draw_path: fn(&mut Rng) -> String) {
                 let mut loaded = tree.clone();
                 model
                     .values()
-                    .for_each(|it| loader.push(it.borrow(), length(it.data())));
+                    .for_each(|record| loader.push(record.borrow(), length(record.data())));
                 loader.finish(&mut loaded);
                 check(&loaded, &model);
                 if round as u64 == seed {
@@ -174,7 +174,7 @@ fn compare_with_model(draw_path: fn(&mut Rng) -> String) {
 fn blocks_stay_well_filled_in_any_order_and_after_deletes() {
     for stride in [1, 4_999, 1_237] {
         let mut tree = Tree::new();
-        let numbers = || (0..5_000).map(|it| it * stride % 5_000);
+        let numbers = || (0..5_000).map(|step| step * stride % 5_000);
         for number in numbers() {
             tree.put(Record::new(
                 &format!("/{number:04}"),
@@ -183,7 +183,7 @@ fn blocks_stay_well_filled_in_any_order_and_after_deletes() {
             ));
         }
         assert!(tree.znodes.blocks.len() < 5_000 / 7, "{stride}");
-        for number in numbers().filter(|it| it % 10 != 0) {
+        for number in numbers().filter(|number| number % 10 != 0) {
             tree.take(&format!("/{number:04}"));
         }
         assert!(tree.znodes.blocks.len() < 500 / 2, "{stride}");

@@ -74,7 +74,7 @@ impl Znodes {
             black_box((bytes.first().copied(), bytes.last().copied()));
         }
         for bytes in needed {
-            black_box(bytes.iter().step_by(CACHE_LINE).fold(0, |all, it| all ^ it));
+            black_box(bytes.iter().step_by(CACHE_LINE).fold(0, |all, byte| all ^ byte));
         }
     }
 
@@ -97,7 +97,7 @@ impl Znodes {
         guessed: Option<map::Position>,
         key: Key<'_>,
     ) -> Option<(map::Position, &Block)> {
-        let spanning = |place| Some((place, self.blocks.at(place).filter(|it| it.spans(key))?));
+        let spanning = |place| Some((place, self.blocks.at(place).filter(|block| block.spans(key))?));
         guessed
             .and_then(spanning)
             .or_else(|| spanning(self.recent))
@@ -108,7 +108,7 @@ impl Znodes {
     pub(super) fn range<'a>(&'a self, key: Key<'_>) -> impl Iterator<Item = Znode<'a>> + use<'a> {
         let (from, before) = self
             .block_for(key)
-            .map_or((key, 0), |(_, it)| (it.key(), it.rank(key)));
+            .map_or((key, 0), |(_, block)| (block.key(), block.rank(key)));
         self.blocks.range(from).flat_map(Znode::all_in).skip(before)
     }
 
@@ -126,7 +126,7 @@ impl Znodes {
     pub(super) fn insert(&mut self, record: Record<&[u8]>, data_len: usize) {
         let key = record.key();
         let guess = self.guesses.of(hash::of_bytes(key.rest));
-        let Some((place, block)) = self.block_near(guess.and_then(|it| it.place()), key) else {
+        let Some((place, block)) = self.block_near(guess.and_then(|guess| guess.place()), key) else {
             // This base leaves room for siblings with smaller names.
             return self.start_block(
                 Key {
@@ -140,7 +140,7 @@ impl Znodes {
         let (slot, len) = (block.rank(key), block.len());
         if block.has_room(record) {
             self.blocks
-                .update(place, |it| it.insert(slot, record, data_len));
+                .update(place, |block| block.insert(slot, record, data_len));
             self.len += 1;
             self.recent = place;
         } else if slot == len && len < SLOTS {
@@ -154,7 +154,7 @@ impl Znodes {
             } else {
                 len / 2
             };
-            let right = self.blocks.update(place, |it| it.split_off(middle));
+            let right = self.blocks.update(place, |block| block.split_off(middle));
             self.blocks.insert(right);
             self.guesses.grown(self.len);
             self.insert(record, data_len);
@@ -175,15 +175,15 @@ impl Znodes {
         data_len: usize,
     ) {
         self.blocks
-            .update(place, |it| it.remove(slot..slot + 1, data_len));
+            .update(place, |block| block.remove(slot..slot + 1, data_len));
         self.len -= 1;
         self.recent = place;
-        let Some(block) = self.blocks.at(place).filter(|it| it.len() <= SPARSE) else {
+        let Some(block) = self.blocks.at(place).filter(|block| block.len() <= SPARSE) else {
             return;
         };
         let previous = || self.blocks.last(block.key(), Ordering::is_lt);
         // A block that is emptied from the front, as a queue is, will soon be gone anyway.
-        if block.len() == 0 || slot > 0 && previous().is_some_and(|(_, it)| it.can_absorb(block)) {
+        if block.len() == 0 || slot > 0 && previous().is_some_and(|(_, before)| before.can_absorb(block)) {
             let block = block.clone();
             self.blocks.remove(block.key());
             self.len -= block.len();

@@ -72,7 +72,7 @@ impl Salvage {
         }
         if this.losses.ranges.is_empty() {
             this.losses.has_wrong_digest = rebuild.check_totals().is_err();
-        } else if let Some(totals) = rebuild.totals.as_ref().filter(|it| it.znodes > 0) {
+        } else if let Some(totals) = rebuild.totals.as_ref().filter(|totals| totals.znodes > 0) {
             this.losses.znodes = Some(totals.znodes.saturating_sub(rebuild.znodes));
             this.lacks_sessions = totals.sessions != rebuild.machine.session_count();
         } else {
@@ -237,7 +237,7 @@ impl Salvage {
     fn is_doubtful(&self, path: &str, kind: Use) -> bool {
         let tree = &self.machine.tree;
         let lacks_children = || {
-            tree.get(path).is_some_and(|it| it.stat().num_children > 0)
+            tree.get(path).is_some_and(|znode| znode.stat().num_children > 0)
                 && tree.children(path).next().is_none()
         };
         self.is_unknown(path)
@@ -253,8 +253,8 @@ impl Salvage {
     fn is_unknown(&self, path: &str) -> bool {
         let losses = &self.losses;
         let is_inside = |[after, before]: &[Option<String>; 2]| {
-            after.as_ref().is_none_or(|it| order(it) < order(path))
-                && before.as_ref().is_none_or(|it| order(path) < order(it))
+            after.as_ref().is_none_or(|last| order(last) < order(path))
+                && before.as_ref().is_none_or(|next| order(path) < order(next))
         };
         losses.doubtful.contains(path)
             || losses.ranges.iter().any(is_inside)
@@ -262,7 +262,7 @@ impl Salvage {
                 .machine
                 .tree
                 .get(path)
-                .is_some_and(|it| self.lost_acls.contains(&it.open().0.acl))
+                .is_some_and(|znode| self.lost_acls.contains(&znode.open().0.acl))
     }
 }
 

@@ -78,7 +78,7 @@ impl Dispatcher {
             worker.claim_version = self.marks_claims.into();
             // Their workers have lost their claims, but may not know it yet.
             let outdated = listing.receipts(name);
-            ops.extend(outdated.map(|it| Op::delete(join(&self.taken, it), -1)));
+            ops.extend(outdated.map(|name| Op::delete(join(&self.taken, name), -1)));
             if worker.has_receipt {
                 ops.push(create(&receipt(name, &worker.unique), None));
             }
@@ -154,7 +154,7 @@ impl Dispatcher {
             // does not know yet may be wrong.
             (None, _) => {
                 self.listing
-                    .take_if(|it| names.iter().any(|name| it.is_free(name)));
+                    .take_if(|listing| names.iter().any(|name| listing.is_free(name)));
             }
         }
     }

@@ -33,7 +33,7 @@ impl Listing {
             horizon: Some(String::new()),
             ..Self::default()
         };
-        taken.iter().for_each(|it| listing.set_claim(it, true));
+        taken.iter().for_each(|name| listing.set_claim(name, true));
         listing
     }
 
@@ -115,13 +115,13 @@ impl Listing {
     }
 
     pub(super) fn has_claims(&self) -> bool {
-        self.taken.iter().any(|it| !is_receipt(it))
+        self.taken.iter().any(|name| !is_receipt(name))
     }
 
     /// The receipts for an entry of this name.
     pub(super) fn receipts(&self, name: &str) -> impl Iterator<Item = &String> {
         let prefix = receipt(name, "");
         let later = self.taken.range(prefix.clone()..);
-        later.take_while(move |it| it.starts_with(&prefix))
+        later.take_while(move |name| name.starts_with(&prefix))
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn split_receipt(name: &str) -> Option<(&str, &str)> {
 /// Splits an entry's name into the prefix, which has the priority, and the sequence number. The
 /// number is negative once the counter has wrapped.
 pub(super) fn split(name: &str) -> (&str, Option<i32>) {
-    let mut prefix = name.trim_end_matches(|it: char| it.is_ascii_digit());
+    let mut prefix = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
     if prefix.ends_with("--") {
         prefix = &prefix[..prefix.len() - 1];
     }

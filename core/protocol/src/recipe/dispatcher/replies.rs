@@ -29,7 +29,7 @@ impl Dispatcher {
             },
             (Step::Watching, Answer::Yes(_)) => (self.is_watching, self.listing) = (true, None),
             (Step::Watching, Answer::No(error)) => {
-                let ids = self.workers.select(|it| it.verdict.is_none());
+                let ids = self.workers.select(|worker| worker.verdict.is_none());
                 self.fail(&ids, error, self.path.clone(), out);
             }
             (Step::ListingClaims, Answer::Yes(Response::Children { names, .. })) => {
@@ -37,7 +37,7 @@ impl Dispatcher {
             }
             (Step::ListingEntries, Answer::Yes(Response::Page { znodes, more, .. })) => {
                 if let Some(listing) = &mut self.listing {
-                    listing.add_page(znodes.iter().map(|it| &*it.name), *more);
+                    listing.add_page(znodes.iter().map(|znode| &*znode.name), *more);
                 }
             }
             (Step::ListingClaims, Answer::No(error)) => {
@@ -120,7 +120,7 @@ impl Dispatcher {
         let name = worker.entry.clone().unwrap_or_default();
         let token = match claim {
             Ok(Response::Data { data, stat })
-                if self.session.is_none_or(|it| it == stat.ephemeral_owner)
+                if self.session.is_none_or(|session| session == stat.ephemeral_owner)
                     && data.as_ref() == Some(&worker.label) =>
             {
                 worker.claim_version = stat.version;
@@ -191,8 +191,8 @@ impl Dispatcher {
                     self.forget_receipt(*id);
                 }
                 self.doubt(*id);
-                let verdict = self.workers.get(*id).and_then(|it| it.verdict);
-                if verdict.is_some_and(|it| it != Verdict::GiveBack) {
+                let verdict = self.workers.get(*id).and_then(|worker| worker.verdict);
+                if verdict.is_some_and(|verdict| verdict != Verdict::GiveBack) {
                     self.abandon(*id, JobEvent::Lost, out);
                 }
             }

@@ -236,7 +236,7 @@ fn a_worker_fails_if_no_claim_will_free_any_room() {
         world.events(A),
         [JobEvent::Failed(Error::QuotaExceeded, "/q/taken".into())]
     );
-    assert!(no_room_for_claims("/q/taken").is_some_and(|it| it.contains("to /q/entries")));
+    assert!(no_room_for_claims("/q/taken").is_some_and(|reason| reason.contains("to /q/entries")));
 }
 
 #[test]
@@ -250,7 +250,7 @@ fn entries_keep_their_order_when_the_counter_wraps() {
                 world.release(A, 9, Verdict::GiveBack);
                 world.events(A);
             }
-            let mut names = Vec::from_iter((0..300).map(|it| entry(first.wrapping_add(it))));
+            let mut names = Vec::from_iter((0..300).map(|offset| entry(first.wrapping_add(offset))));
             names.iter().for_each(|name| world.put(name, "job"));
             names.insert(0, format!("entry-007-{:010}", first.wrapping_add(300)));
             world.put(&names[0], "urgent");

@@ -82,13 +82,13 @@ impl Workers {
     }
 
     pub(super) fn get(&self, id: u64) -> Option<&Worker> {
-        self.all.get(&id).map(|it| &**it)
+        self.all.get(&id).map(|worker| &**worker)
     }
 
     /// The caller must leave [`Worker::entry`] to [`Workers::assign`].
     pub(super) fn get_mut(&mut self, id: u64) -> Option<&mut Worker> {
         self.changed.push(id);
-        self.all.get_mut(&id).map(|it| &mut **it)
+        self.all.get_mut(&id).map(|worker| &mut **worker)
     }
 
     pub(super) fn assign(&mut self, id: u64, entry: Option<&str>) {
@@ -111,7 +111,7 @@ impl Workers {
     /// The first workers with this need.
     pub(super) fn needing(&mut self, need: Need, limit: usize) -> Vec<u64> {
         while let Some(id) = self.changed.pop() {
-            let wanted = self.get(id).and_then(Worker::need).map(|it| it as usize);
+            let wanted = self.get(id).and_then(Worker::need).map(|need| need as usize);
             for (index, ids) in self.needy.iter_mut().enumerate() {
                 match (ids.binary_search(&id), wanted == Some(index)) {
                     (Ok(position), false) => drop(ids.remove(position)),
@@ -126,7 +126,7 @@ impl Workers {
 
     /// Visits all workers, so it is for rare events.
     pub(super) fn select(&self, wanted: fn(&Worker) -> bool) -> Vec<u64> {
-        let workers = self.all.iter().filter(|(_, it)| wanted(it));
+        let workers = self.all.iter().filter(|(_, worker)| wanted(worker));
         workers.map(|(id, _)| *id).collect()
     }
 }

@@ -99,7 +99,7 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
         }
         ["at", ids, ref how @ ..] => return open(sim, client, list(sim, ids)?, how),
         ["loop", work, ref rest @ ..] => {
-            let command = command(rest).filter(|it| looped_recipe(it).is_some());
+            let command = command(rest).filter(|command| looped_recipe(command).is_some());
             let command =
                 command.ok_or("only put, take, lock, stand, join, roll and follow can loop")?;
             return Ok(SimAction::Loop {

@@ -137,7 +137,7 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         },
         ["broken", name] => sim
             .violates(Property::named(name).ok_or_else(|| format!("{name} is not an invariant"))?),
-        ["ahead", id] => view(sim, id).map(|it| it.applied() > it.durable())?,
+        ["ahead", id] => view(sim, id).map(|view| view.applied() > view.durable())?,
         ["joint", id] => view(sim, id)?.configuration().is_joint(),
         ["voters", id, "=", voters] => {
             let voters = list(sim, voters)?;

@@ -183,7 +183,7 @@ impl Run {
         self.set_space(leader, Some(0));
         let leads_well = |sim: &Sim| sim.leader().is_some_and(|id| others.contains(&id));
         self.eventually("a fit member takes over from a full disk", leads_well)?;
-        let term = |sim: &Sim| sim.leader_view().map(|it| it.term());
+        let term = |sim: &Sim| sim.leader_view().map(|view| view.term());
         let reign = term(&self.sim);
         self.expect(create("/kept", 10), None)?;
         self.pass(TWO_REPORTS)?;
@@ -226,7 +226,7 @@ impl Run {
         }
         self.expect(create("/more", 2_000), Some(Error::QuotaExceeded))?;
         let limiter = |view: View<'_>| view.verdicts().tree_limit.map(|limit| limit.member);
-        if self.sim.views().any(|it| limiter(it) != Some(small)) {
+        if self.sim.views().any(|view| limiter(view) != Some(small)) {
             let text = "a member does not name the voter that limits the tree".into();
             return self.fail(Property::AdviceWorks, text);
         }
@@ -242,7 +242,7 @@ impl Run {
         let (client, node) = (ClientId(3), NodeId(1));
         self.sim.intervene(&SimAction::OpenClient { client, node });
         self.eventually("a session opens", |sim| is_idle(sim, client))?;
-        let opened = self.sim.clients().find(|it| it.id == client);
+        let opened = self.sim.clients().find(|view| view.id == client);
         let session = opened.ok_or(Over)?.session;
         self.sim.clients.get_mut(&client).ok_or(Over)?.ended = session;
         self.sim.end_session(session, false);
@@ -302,7 +302,7 @@ impl Run {
             .sim
             .history(LIGHT)
             .last()
-            .and_then(|it| it.end.as_ref())
+            .and_then(|call| call.end.as_ref())
         {
             Some(CallEnd::Returned { reply, .. }) => reply.result.as_ref().err().copied(),
             _ => return self.fail(Property::MajorityCommits, "a write was not answered".into()),
@@ -338,7 +338,7 @@ impl Phase for Run {
 
 fn is_idle(sim: &Sim, client: ClientId) -> bool {
     sim.clients()
-        .any(|it| it.id == client && it.attached && it.pending == 0)
+        .any(|view| view.id == client && view.attached && view.pending == 0)
 }
 
 fn create(path: &str, length: usize) -> Op {

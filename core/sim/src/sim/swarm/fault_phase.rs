@@ -174,16 +174,16 @@ impl<'a> FaultPhase<'a> {
         let leader = self.sim.leader().ok_or(Over)?;
         // With a window of a few entries, slow disks commit less than clients ask for, and no deadline holds.
         let (config, usual) = (&self.sim.settings().node, SimSettings::new(1).node);
-        let windows = |it: &NodeConfig| {
+        let windows = |config: &NodeConfig| {
             (
-                it.inflight_messages,
-                [it.inflight_bytes, it.append_bytes, it.uncommitted_bytes],
+                config.inflight_messages,
+                [config.inflight_bytes, config.append_bytes, config.uncommitted_bytes],
             )
         };
         let is_wide = windows(config) == windows(&usual);
         let faults = Lasting::ALL
             .into_iter()
-            .filter(|it| is_wide || !it.slows_all());
+            .filter(|fault| is_wide || !fault.slows_all());
         let faults: Vec<Lasting> = faults.collect();
         let fault = match self.wanted {
             Some(FaultPhaseKind::Fault(fault)) => fault,
@@ -222,9 +222,9 @@ impl<'a> FaultPhase<'a> {
         let is_done = |sim: &Sim| {
             let members = sim.latest_configuration();
             is_settled_with(sim, &voters)
-                && members.is_some_and(|it| it.learners().eq(learners.iter().copied()))
+                && members.is_some_and(|members| members.learners().eq(learners.iter().copied()))
         };
-        let leadership = |sim: &Sim| sim.leader_view().map(|it| (it.id(), it.term()));
+        let leadership = |sim: &Sim| sim.leader_view().map(|view| (view.id(), view.term()));
         let mut asked = None;
         while !is_done(self.sim) && self.sim.now() < until {
             // A change of leader leaves the outcome unknown, so the operator asks the next one.
@@ -256,8 +256,8 @@ impl<'a> FaultPhase<'a> {
             }
         }
         let is_raised = |sim: &Sim| {
-            let mut members = sim.running().filter(|it| sim.is_counted_on(it.id()));
-            is_settled(sim) && members.all(|it| it.machine().features() == FEATURE_LEVEL)
+            let mut members = sim.running().filter(|view| sim.is_counted_on(view.id()));
+            is_settled(sim) && members.all(|view| view.machine().features() == FEATURE_LEVEL)
         };
         for _ in 0..10 {
             if is_raised(self.sim) {
@@ -330,7 +330,7 @@ impl<'a> FaultPhase<'a> {
 
     fn keep_asking(&mut self) {
         let (client, request) = (OURS[0], Request::Ping);
-        let is_idle = |it: ClientView| it.id == client && it.attached && it.pending == 0;
+        let is_idle = |view: ClientView| view.id == client && view.attached && view.pending == 0;
         if self.is_stranded && self.sim.clients().any(is_idle) {
             self.sim.intervene(&SimAction::Client { client, request });
         }
@@ -352,8 +352,8 @@ impl Phase for FaultPhase<'_> {
         self.sim.run_until(self.sim.now() + TICK, u64::MAX);
         count(self.sim, self.gathered);
         self.keep_asking();
-        let holders = self.sim.clients().filter(|it| it.attached);
-        let holders = holders.filter(|it| self.sim.tokens(it.id).next().is_some());
+        let holders = self.sim.clients().filter(|view| view.attached);
+        let holders = holders.filter(|view| self.sim.tokens(view.id).next().is_some());
         if holders.count() > 1 {
             let text = "two clients of ours are connected and hold the lock".into();
             self.sim.breach(Property::OneHolder, text);
@@ -371,11 +371,11 @@ fn is_settled(sim: &Sim) -> bool {
     let mut members = leader.configuration().members().iter();
     leader.machine().members().pending().is_none()
         && leader.machine().members().settled() == leader.configuration()
-        && members.all(|it| sim.is_counted_on(it.id) && sim.node(it.id).is_some_and(is_ready))
+        && members.all(|member| sim.is_counted_on(member.id) && sim.node(member.id).is_some_and(is_ready))
 }
 
 /// Whether the cluster is settled, and has exactly these voters.
 fn is_settled_with(sim: &Sim, voters: &[NodeId]) -> bool {
     let members = sim.latest_configuration();
-    is_settled(sim) && members.is_some_and(|it| it.voters().eq(voters.iter().copied()))
+    is_settled(sim) && members.is_some_and(|members| members.voters().eq(voters.iter().copied()))
 }

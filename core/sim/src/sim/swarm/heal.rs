@@ -95,7 +95,7 @@ fn transfer_time(sim: &Sim) -> Span {
     let config = &sim.settings().node;
     let window = u64::from(config.inflight_messages).saturating_mul(config.append_bytes);
     let window = window.min(config.inflight_bytes).max(1);
-    let shortest = sim.running().map(|it| it.last().index).min();
+    let shortest = sim.running().map(|view| view.last().index).min();
     let round_trips = |view: View<'_>| {
         let after = shortest?.max(view.first_index().prev());
         // Each round trip carries at least one entry.

@@ -220,7 +220,7 @@ impl World {
             .iter()
             .rev()
             .take(SERVERS.len())
-            .any(|it| it.ends_with(&line))
+            .any(|entry| entry.ends_with(&line))
         {
             log.push(format!("{:>6} ms  {line}", self.now.since(START).as_ms()));
         }

@@ -250,7 +250,7 @@ impl Load {
             NodeOutput::Note(Note::SessionClosed {
                 session,
                 expired: true,
-            }) if self.clients.iter().any(|it| it.lives_in(session)) => {
+            }) if self.clients.iter().any(|client| client.lives_in(session)) => {
                 self.harm(format!(
                     "session {session} expired although its client was alive"
                 ));
@@ -281,7 +281,7 @@ impl Load {
             return;
         };
         let (id, term, config) = (host.id, view.term(), view.settings());
-        let new = (host.checked.0 + 1..=view.last().index.0).filter_map(|it| view.entry(Index(it)));
+        let new = (host.checked.0 + 1..=view.last().index.0).filter_map(|index| view.entry(Index(index)));
         let entry = new.map(|entry| entry.encoded_bytes()).max().unwrap_or(0);
         host.checked = view.last().index;
         // The log grows to the size of the snapshot, and is kept for a while longer for a follower that catches up.
@@ -323,7 +323,7 @@ impl Load {
                 self.share.map_or(u64::MAX, |share| share / 2),
             ),
         ];
-        if let Some((what, bytes, limit)) = held.into_iter().find(|(_, it, limit)| limit < it) {
+        if let Some((what, bytes, limit)) = held.into_iter().find(|(_, used, limit)| limit < used) {
             let text =
                 format!("member {id} holds {bytes} bytes for {what}, and the limit is {limit}");
             self.sim.breach(Property::MemoryWithinLimits, text);

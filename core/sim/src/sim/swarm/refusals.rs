@@ -147,7 +147,7 @@ impl Run {
             self.sim.intervene(&SimAction::Client { client, request });
         }
         self.eventually("the clients connect", |sim| {
-            sim.clients().all(|it| it.attached)
+            sim.clients().all(|client| client.attached)
         })
     }
 
@@ -216,7 +216,7 @@ impl Run {
 
     fn put(&mut self, client: ClientId) {
         let count = self.rng.between(1, 4);
-        self.direct(client, |it| it.put(count));
+        self.direct(client, |pool| pool.put(count));
     }
 
     fn let_go(&mut self, client: ClientId) {
@@ -226,7 +226,7 @@ impl Run {
             1..4 => JobVerdict::GiveBack,
             _ => JobVerdict::Finish,
         };
-        self.direct(client, |it| it.let_go(draw));
+        self.direct(client, |pool| pool.let_go(draw));
     }
 
     /// Deletes a claim, an entry or the whole queue, as the leader has it.
@@ -268,7 +268,7 @@ impl Run {
             }
             for client in APPLICATIONS {
                 self.direct(client, WorkerPool::start);
-                self.direct(client, |it| it.let_go(|| JobVerdict::Finish));
+                self.direct(client, |pool| pool.let_go(|| JobVerdict::Finish));
             }
             self.pass(TICK.times(5))?;
         }
@@ -296,8 +296,8 @@ impl Run {
                 && is_current(sim)
         })?;
         let machine = self.sim.leader_view().ok_or(Over)?.machine();
-        let sessions = self.sim.clients().map(|it| it.session);
-        let Some(path) = sessions.flat_map(|it| machine.tree().ephemerals(it)).min() else {
+        let sessions = self.sim.clients().map(|client| client.session);
+        let Some(path) = sessions.flat_map(|session| machine.tree().ephemerals(session)).min() else {
             return Ok(());
         };
         let text = format!("{path} belongs to a recipe that has ended");
@@ -333,9 +333,9 @@ impl Run {
         let results: Vec<Bytes> = values("/results/entries/").collect();
         let mut accounted_for = self.deleted.clone();
         accounted_for.extend(values("/jobs/entries/").chain(results.clone()));
-        accounted_for.extend(pools(&self.sim).flat_map(|it| it.settled.clone()));
+        accounted_for.extend(pools(&self.sim).flat_map(|pool| pool.settled.clone()));
         let missing = pools(&self.sim)
-            .flat_map(|it| &it.stored)
+            .flat_map(|pool| &pool.stored)
             .find(|(_, value)| !accounted_for.contains(value));
         if let Some((queue, value)) = missing {
             let text = format!("{value:?} has vanished from {queue}, and nobody has finished it");
@@ -354,7 +354,7 @@ impl Run {
     fn check_errors(&mut self, has_room: bool) -> Flow {
         let is_wrong = |error: &Error| has_room || *error != Error::QuotaExceeded;
         let error = pools(&self.sim)
-            .flat_map(|it| it.errors.clone())
+            .flat_map(|pool| pool.errors.clone())
             .find(is_wrong);
         let text = match (&self.throttled, error) {
             (Some(request), _) => format!("a recipe was left with the throttled {request:?}"),
@@ -431,8 +431,8 @@ impl Phase for Run {
             CallEnd::Returned { reply, .. } => reply.result == Err(Error::ThrottledOp),
             _ => false,
         };
-        let mut calls = APPLICATIONS.into_iter().flat_map(|it| self.sim.history(it));
-        if let Some(call) = calls.find(|it| it.end.as_ref().is_some_and(is_throttled)) {
+        let mut calls = APPLICATIONS.into_iter().flat_map(|client| self.sim.history(client));
+        if let Some(call) = calls.find(|call| call.end.as_ref().is_some_and(is_throttled)) {
             self.throttled = Some(call.request.clone());
         }
         if self.sim.has_failed() {
@@ -506,18 +506,18 @@ fn releases() -> Vec<RecipeCommand> {
 fn pools(sim: &Sim) -> impl Iterator<Item = &WorkerPool> {
     sim.clients
         .values()
-        .filter_map(|it| Some(it.pool.as_ref()?.get()))
+        .filter_map(|client| Some(client.pool.as_ref()?.get()))
 }
 
 fn is_idle(sim: &Sim, client: ClientId) -> bool {
     sim.clients()
-        .any(|it| it.id == client && it.attached && it.pending == 0)
+        .any(|view| view.id == client && view.attached && view.pending == 0)
 }
 
 /// Whether the leader has applied every committed entry.
 fn is_current(sim: &Sim) -> bool {
     sim.leader_view()
-        .is_some_and(|it| it.applied() == sim.committed())
+        .is_some_and(|view| view.applied() == sim.committed())
 }
 
 /// The sorted paths with this prefix, and their data, according to the leader.
@@ -525,12 +525,12 @@ fn znodes(sim: &Sim, prefix: &str) -> Vec<(String, Bytes)> {
     let all = sim
         .leader_view()
         .into_iter()
-        .flat_map(|it| it.machine().stored());
-    let found = all.filter(|it| it.path.starts_with(prefix));
-    let mut found = Vec::from_iter(found.map(|it| {
+        .flat_map(|view| view.machine().stored());
+    let found = all.filter(|znode| znode.path.starts_with(prefix));
+    let mut found = Vec::from_iter(found.map(|znode| {
         (
-            String::from(it.path),
-            Bytes::copy_from_slice(it.data.unwrap_or_default()),
+            String::from(znode.path),
+            Bytes::copy_from_slice(znode.data.unwrap_or_default()),
         )
     }));
     found.sort_unstable();
@@ -551,10 +551,10 @@ mod tests {
         settings.shares = vec![TREE_BYTES];
         let mut run = Run::new(Sim::launch(settings, 1), Rng::new(1));
         assert!(run.open_clients().and_then(|()| prepare(&mut run)).is_ok());
-        run.direct(APPLICATIONS[0], |it| it.put(20));
+        run.direct(APPLICATIONS[0], |pool| pool.put(20));
         let have_ended = |sim: &Sim| !pools(sim).any(WorkerPool::is_putting);
         assert!(run.eventually("the puts end", have_ended).is_ok());
-        pools(&run.sim).map(|it| it.stored.len()).sum::<usize>() == 40
+        pools(&run.sim).map(|pool| pool.stored.len()).sum::<usize>() == 40
     }
 
     #[test]

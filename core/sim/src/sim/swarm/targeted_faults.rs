@@ -47,9 +47,9 @@ impl TargetedFaults {
         match self.rng.below(16) {
             0 if faults.halves > 0 => self.cut_client(sim, &faults),
             1 | 2 if faults.crash > 0 => self.crash_in_rush(sim),
-            3 if faults.crash > 0 => self.crash_when(sim, |it| it.transfer().is_some()),
+            3 if faults.crash > 0 => self.crash_when(sim, |view| view.transfer().is_some()),
             4..7 if faults.crash > 0 && faults.members > 0 => {
-                self.crash_when(sim, |it| it.configuration().is_joint());
+                self.crash_when(sim, |view| view.configuration().is_joint());
             }
             7..11 if faults.snapshot > 0 => self.stall_snapshot(sim),
             11 if faults.crash > 0 && faults.snapshot > 0 => {
@@ -62,7 +62,7 @@ impl TargetedFaults {
     }
 
     fn cut_client(&mut self, sim: &mut Sim, faults: &Faults) {
-        let clients = Vec::from_iter(sim.clients().map(|it| it.id));
+        let clients = Vec::from_iter(sim.clients().map(|client| client.id));
         if let Some(&id) = clients.get(self.rng.below(clients.len() as u64) as usize) {
             sim.intervene(&SimAction::CutClient(id));
             let due = sim.now() + Span(self.rng.below(4 * faults.repair.0));
@@ -73,7 +73,7 @@ impl TargetedFaults {
     fn crash_in_rush(&mut self, sim: &mut Sim) {
         let settings = sim.settings();
         let can_form_reserve = settings.link.delay_max < settings.node.reserve_wait;
-        let Some(usual) = settings.workload.map(|it| it.ops_per_second) else {
+        let Some(usual) = settings.workload.map(|workload| workload.ops_per_second) else {
             return;
         };
         if !can_form_reserve || self.rushes == RUSHES || sim.leader().is_none() {
@@ -90,7 +90,7 @@ impl TargetedFaults {
 
     /// Crashes the leader if it gets into this state within a second.
     fn crash_when(&mut self, sim: &mut Sim, is_exposed: fn(View<'_>) -> bool) {
-        if let Some(leader) = lie_in_wait(sim, |it| is_exposed(it).then(|| it.id())) {
+        if let Some(leader) = lie_in_wait(sim, |view| is_exposed(view).then(|| view.id())) {
             self.crash(sim, leader);
         }
     }
@@ -99,7 +99,7 @@ impl TargetedFaults {
     fn stall_snapshot(&mut self, sim: &mut Sim) {
         let puller = |leader: View<'_>| {
             let mut peers = leader.peers().into_iter();
-            Some(peers.find(|it| it.state == PeerState::Snapshot)?.id)
+            Some(peers.find(|peer| peer.state == PeerState::Snapshot)?.id)
         };
         let Some(id) = lie_in_wait(sim, puller) else {
             return;

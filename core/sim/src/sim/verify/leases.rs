@@ -77,8 +77,8 @@ impl Leases {
                     },
                 ..
             } => {
-                if let Some(report) = self.report.as_ref().filter(|it| it.number == *number) {
-                    let renewed = report.sessions.iter().filter(|it| !refused.contains(it));
+                if let Some(report) = self.report.as_ref().filter(|report| report.number == *number) {
+                    let renewed = report.sessions.iter().filter(|session| !refused.contains(session));
                     self.confirmed.extend(renewed);
                 }
             }
@@ -97,7 +97,7 @@ impl Leases {
             return Ok(());
         }
         let leads = view.role() == Role::Leader;
-        self.reign.take_if(|it| !leads || it.term != view.term());
+        self.reign.take_if(|reign| !leads || reign.term != view.term());
         self.marks.add(now, view);
         if leads {
             let reign = self.reign.get_or_insert_with(|| Reign::new(now, view));
@@ -111,7 +111,7 @@ impl Leases {
                 NodeOutput::Send {
                     message: PeerMessage::Renew { number, sessions },
                     ..
-                } if self.report.as_ref().is_none_or(|it| it.number != *number) => {
+                } if self.report.as_ref().is_none_or(|report| report.number != *number) => {
                     self.report = Some(Report {
                         number: *number,
                         sessions: sessions.clone(),
@@ -138,7 +138,7 @@ impl Leases {
     /// A lease ends at most half a timeout after the member sent a report that was confirmed.
     fn check_grants(&mut self, view: View<'_>, confirmed: &[SessionId]) -> Checked {
         for (id, conn) in &mut self.conns {
-            let Some(until) = view.session_lease(*id).filter(|it| *it != conn.until) else {
+            let Some(until) = view.session_lease(*id).filter(|until| *until != conn.until) else {
                 continue;
             };
             conn.until = until;
@@ -169,7 +169,7 @@ impl Leases {
 
     /// A session gets a reply or an event only under a lease.
     pub(crate) fn check_output(&self, now: Time, view: View<'_>, conn: ConnId) -> Checked {
-        let is_allowed = match self.conns.get(&conn).map(|it| it.until) {
+        let is_allowed = match self.conns.get(&conn).map(|conn| conn.until) {
             Some(Time::NEVER) => session_on(view, conn).is_none(),
             Some(until) => now < until,
             None => true,

@@ -434,7 +434,7 @@ impl Client {
         while let Some(input) = inputs.pop_front() {
             match input {
                 Input::Call { id, request } if self.recipe_calls.contains(&id) => {
-                    self.recipe_calls.retain(|it| *it != id);
+                    self.recipe_calls.retain(|call| *call != id);
                     self.core
                         .call_for_recipe(context.now, id, request, &mut out);
                 }

@@ -350,7 +350,7 @@ impl Sim {
     /// Has the lock's holder release it, and all other rivals compete for it.
     pub(crate) fn pass_lock(&mut self) {
         let all = self.contenders.iter_mut();
-        for rival in all.filter(|it| it.task != Task::Write) {
+        for rival in all.filter(|contender| contender.task != Task::Write) {
             let task = if rival.holds() {
                 Task::Unlock
             } else {
@@ -375,7 +375,7 @@ impl Sim {
 
     /// The position of the contender with this number, if there is one.
     pub(crate) fn contender(&self, id: ClientId) -> Option<usize> {
-        self.contenders.iter().position(|it| it.id == id)
+        self.contenders.iter().position(|contender| contender.id == id)
     }
 
     /// Gives a contender a message, or wakes it without one.

@@ -135,9 +135,9 @@ impl WorkerPool {
     /// Starts the workers and contenders that are not running.
     pub(crate) fn start(&mut self) -> Verdict {
         for (place, id) in mem::take(&mut self.resting) {
-            self.dispatch(place, |it, _| it.take(id, "worker"))?;
+            self.dispatch(place, |dispatcher, _| dispatcher.take(id, "worker"))?;
         }
-        (0..CONTENDERS).try_for_each(|it| self.contend(it, Lock::acquire))
+        (0..CONTENDERS).try_for_each(|contender| self.contend(contender, Lock::acquire))
     }
 
     /// Ends the jobs that are held, and passes the lock on.
@@ -147,7 +147,7 @@ impl WorkerPool {
             if verdict != internal::Verdict::GiveBack {
                 self.settled.insert(job.value);
             }
-            self.dispatch(place, |it, out| it.release(id, verdict, out))?;
+            self.dispatch(place, |dispatcher, out| dispatcher.release(id, verdict, out))?;
         }
         let mut holders = mem::take(&mut self.holders).into_keys();
         holders.try_for_each(|place| self.contend(place, Lock::release))
@@ -178,7 +178,7 @@ impl WorkerPool {
             self.dispatch(place, Dispatcher::dismiss_waiting)?;
         }
         self.let_go(|| internal::Verdict::GiveBack)?;
-        (0..CONTENDERS).try_for_each(|it| self.contend(it, Lock::release))
+        (0..CONTENDERS).try_for_each(|contender| self.contend(contender, Lock::release))
     }
 
     pub(crate) fn has_ended(&self) -> bool {
@@ -192,16 +192,16 @@ impl WorkerPool {
             let numbers = self.last_value..self.last_value + count;
             self.last_value = numbers.end;
             let values =
-                Vec::from_iter(numbers.map(|it| Bytes::from(format!("{}-{it:06}", self.id))));
+                Vec::from_iter(numbers.map(|number| Bytes::from(format!("{}-{number:06}", self.id))));
             self.suppliers[place].unanswered.extend(values.clone());
             let values = values.into_iter().map(|value| (100, value));
-            self.produce(place, |it, out| it.put_all(values, out));
+            self.produce(place, |producer, out| producer.put_all(values, out));
         }
         Ok(())
     }
 
     pub(crate) fn is_putting(&self) -> bool {
-        self.suppliers.iter().any(|it| !it.unanswered.is_empty())
+        self.suppliers.iter().any(|supplier| !supplier.unanswered.is_empty())
     }
 
     fn route(&mut self, event: &Event) -> Verdict {
@@ -219,10 +219,10 @@ impl WorkerPool {
 
     fn tell(&mut self, who: Who, event: &Event) -> Verdict {
         match who {
-            Who::Dispatcher(place) => self.dispatch(place, |it, out| it.handle(event, out)),
-            Who::Contender(place) => self.contend(place, |it, out| it.handle(event, out)),
+            Who::Dispatcher(place) => self.dispatch(place, |dispatcher, out| dispatcher.handle(event, out)),
+            Who::Contender(place) => self.contend(place, |lock, out| lock.handle(event, out)),
             Who::Producer(place) => {
-                self.produce(place, |it, out| it.handle(event, out));
+                self.produce(place, |producer, out| producer.handle(event, out));
                 Ok(())
             }
         }

@@ -180,7 +180,7 @@ impl Sim {
     pub(crate) fn boot(&mut self, id: NodeId) {
         let mut config = self.config.node.clone();
         config.id = id;
-        config.replica = self.member(id).map_or(ReplicaId(0), |it| it.replica);
+        config.replica = self.member(id).map_or(ReplicaId(0), |member| member.replica);
         config.members = self.first_members(id);
         config.planted = self.config.planted;
         self.boot_with(config);
@@ -442,7 +442,7 @@ impl Sim {
         let Some(member) = self.members.get_mut(place_of(id)) else {
             return;
         };
-        let took = member.disk.oldest().map_or(Span(0), |it| now.since(it));
+        let took = member.disk.oldest().map_or(Span(0), |oldest| now.since(oldest));
         if self.config.node.disk_stall_limit < took.times(3) {
             member.observed.slow_at = Some(now);
         }
@@ -579,7 +579,7 @@ impl Sim {
             return;
         };
         let Some(node) = &mut member.node else { return };
-        if inputs.iter().any(|it| matches!(it, NodeInput::Written(_))) {
+        if inputs.iter().any(|input| matches!(input, NodeInput::Written(_))) {
             member.observed.outrun_at = None;
         }
         inputs.splice(..0, member.notices.drain(..));
@@ -595,7 +595,7 @@ impl Sim {
         if checks_leases {
             inputs
                 .iter()
-                .for_each(|it| member.leases.receive(shown, it));
+                .for_each(|input| member.leases.receive(shown, input));
         }
         if CHECKS_RULES && self.config.checks {
             member.observed.receive(shown, node.view(), &inputs);

@@ -159,14 +159,14 @@ impl Net {
 
     pub(crate) fn heal_client(&mut self, now: Time, id: ClientId) {
         if self.is_client_cut(id) {
-            self.cut_clients.retain(|it| *it != id);
+            self.cut_clients.retain(|client| *client != id);
             self.deliver_at(now, End::Client(id));
         }
     }
 
     fn deliver_at(&mut self, arrives: Time, end: End) {
-        let flights = self.flights().filter(|it| it.from == end || it.to == end);
-        for id in Vec::from_iter(flights.map(|it| it.id)) {
+        let flights = self.flights().filter(|packet| packet.from == end || packet.to == end);
+        for id in Vec::from_iter(flights.map(|packet| packet.id)) {
             if let Some(mut flight) = self.take(id) {
                 flight.arrives = arrives;
                 self.add(flight);

@@ -136,7 +136,7 @@ pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
     Lifecycle {
         state: status.phase.name().to_owned(),
         waits_for: status.waits_for,
-        command: status.remedy.and_then(|it| it.command()),
+        command: status.remedy.and_then(|remedy| remedy.command()),
     }
 }
 

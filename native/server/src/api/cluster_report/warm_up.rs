@@ -53,7 +53,7 @@ async fn misses_a_voter(peers: &Peers, node: &NodeHandle) -> bool {
     answers.is_empty()
         || answers
             .into_iter()
-            .filter_map(|(_, it)| serde_json::from_value::<Answer>(it).ok()?.report)
+            .filter_map(|(_, answer)| serde_json::from_value::<Answer>(answer).ok()?.report)
             .flat_map(|report| report.links)
             .any(|link| link.up && missed.contains(&NodeId::of_server(link.to)))
 }

@@ -86,7 +86,7 @@ async fn receive(body: Body, limit: usize) -> Result<Option<Body>, Refusal> {
             return Ok(Some(bytes.into()));
         };
         let piece =
-            piece.map_err(|it| Refusal::bad_request(format!("the body cannot be read: {it}")))?;
+            piece.map_err(|error| Refusal::bad_request(format!("the body cannot be read: {error}")))?;
         let needed = bytes.len() + piece.len();
         if needed > length {
             return Ok(None);

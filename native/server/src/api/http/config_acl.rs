@@ -39,7 +39,7 @@ pub(super) fn names_administrator(machine: &Machine, ids: &[Identity]) -> bool {
     let is_named = |id: &Identity| {
         entries
             .iter()
-            .any(|it| it.scheme == id.scheme && it.id == id.id)
+            .any(|entry| entry.scheme == id.scheme && entry.id == id.id)
     };
     ids.iter().any(|id| id.scheme == acl::SUPER || is_named(id))
 }
@@ -84,7 +84,7 @@ pub(crate) async fn repair(node: NodeHandle) {
 fn is_as_imported(view: View<'_>) -> bool {
     let znode = view.machine().stored_at(path::CONFIG);
     is_inherited(view.applied())
-        && znode.is_some_and(|it| it.acl.is_none() && it.stat.aversion == 0)
+        && znode.is_some_and(|znode| znode.acl.is_none() && znode.stat.aversion == 0)
 }
 
 async fn make_read_only(node: &NodeHandle) -> Result<(), Refusal> {

@@ -123,10 +123,10 @@ impl Exchange {
     pub(super) fn begin(&self, request: &mut Request<impl HttpBody>) {
         let fields = request.headers().iter();
         let fields: usize = fields
-            .map(|(name, it)| name.as_str().len() + it.len())
+            .map(|(name, value)| name.as_str().len() + value.len())
             .sum();
         let target = request.uri().path_and_query();
-        let head_bytes = fields + target.map_or(0, |it| it.as_str().len());
+        let head_bytes = fields + target.map_or(0, |target| target.as_str().len());
         self.meter.set_unread_body(!request.body().is_end_stream());
         request.extensions_mut().insert(self.arrival.clone());
         let mut state = self.state.borrow_mut();
@@ -164,7 +164,7 @@ impl Exchange {
             let reply = Reply::Stream(Arc::downgrade(&alive));
             let keep_alive = move |_: &_| _ = Arc::strong_count(&alive);
             response =
-                response.map(|it| Body::from_stream(it.into_data_stream().inspect(keep_alive)));
+                response.map(|body| Body::from_stream(body.into_data_stream().inspect(keep_alive)));
             reply
         };
         self.update(|request| {
@@ -299,7 +299,7 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
             node.map(|node| limits.admit(node, arrival.address, arrival.proof.subject.clone()));
         let place = place.transpose()?;
         exchange
-            .update(|it| (it.access, it.place, it.is_exempt) = (Some(access), place, is_exempt));
+            .update(|state| (state.access, state.place, state.is_exempt) = (Some(access), place, is_exempt));
         if !keeps_ticket(access) {
             exchange.state.borrow_mut().ticket = None;
         }
@@ -315,8 +315,8 @@ pub(super) async fn reserve_reply(read: &request::Request) -> Result<(), Refusal
             return Poll::Ready(Ok(()));
         };
         let bytes = node.reply_bytes(read).unwrap_or(0);
-        if exchange.update(|it| it.is_exempt) || account.may_build(bytes) {
-            exchange.update(|it| (it.reply, it.waiting) = (Reply::Expected(bytes), None));
+        if exchange.update(|state| state.is_exempt) || account.may_build(bytes) {
+            exchange.update(|state| (state.reply, state.waiting) = (Reply::Expected(bytes), None));
             return Poll::Ready(Ok(()));
         }
         if account.is_read_waiting() {
@@ -349,8 +349,8 @@ pub(super) fn poll_body<T>(
         return poll().map(Ok);
     };
     let account = exchange.account.get();
-    let account = account.filter(|_| exchange.update(|it| it.place.is_some()));
-    let may_receive = received == length || account.is_none_or(|it| it.may_receive(length));
+    let account = account.filter(|_| exchange.update(|state| state.place.is_some()));
+    let may_receive = received == length || account.is_none_or(|account| account.may_receive(length));
     let piece = if may_receive { poll() } else { Poll::Pending };
     exchange.update(|request| {
         request.input.has_progressed |= piece.is_ready();

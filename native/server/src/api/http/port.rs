@@ -62,7 +62,7 @@ impl Routes {
         let is_at = |address| {
             stream
                 .local_addr()
-                .is_ok_and(|it| it.ip().to_canonical() == address)
+                .is_ok_and(|local| local.ip().to_canonical() == address)
         };
         match &self.only_at {
             Some((address, elsewhere)) if !is_at(*address) => elsewhere.clone(),
@@ -171,7 +171,7 @@ async fn serve_one(
         }
         exchange
             .settle(cx)
-            .map_or_else(|it| Poll::Ready(Some(it)), |()| Poll::Pending)
+            .map_or_else(|end| Poll::Ready(Some(end)), |()| Poll::Pending)
     });
     if let Some(eviction) = eviction.await {
         exchange.socket().reset_on_close();

@@ -205,7 +205,7 @@ pub(super) fn may_enter(
             .map_or(origin, |(_, authority)| authority);
         authority.eq_ignore_ascii_case(host)
     };
-    if !same(origin) && !allowed_origins.iter().any(|it| it == origin) {
+    if !same(origin) && !allowed_origins.iter().any(|allowed| allowed == origin) {
         let why = format!(
             "pages from other sites may not connect to this server unless --allowed-origins lists them: the request has Origin {origin} but Host {host}. A \
              proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`), and --host-name must include that name"

@@ -103,7 +103,7 @@ impl Client {
             End::Left(payload) => {
                 let code = payload
                     .first_chunk()
-                    .map(|it| u16::from_be_bytes(*it).into());
+                    .map(|bytes| u16::from_be_bytes(*bytes).into());
                 Some(match code {
                     Some(code) if CloseCode::is_allowed(code) => {
                         close_frame(code, str::from_utf8(&payload[2..]).unwrap_or_default())

@@ -142,7 +142,7 @@ impl Inbox {
     }
 
     fn assembled(&self) -> usize {
-        self.fragments.as_ref().map_or(0, |(_, it)| it.len())
+        self.fragments.as_ref().map_or(0, |(_, bytes)| bytes.len())
     }
 
     /// The bytes that the next frame lacks, as far as that is known.

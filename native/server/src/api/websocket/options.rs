@@ -28,7 +28,7 @@ impl Options {
         let has = |name| {
             query
                 .split('&')
-                .any(|it| matches!(it.strip_prefix(name), Some("" | "=" | "=1" | "=true")))
+                .any(|parameter| matches!(parameter.strip_prefix(name), Some("" | "=" | "=1" | "=true")))
         };
         Self {
             causes: has("causes"),

@@ -136,7 +136,7 @@ impl Parts {
     /// Watches in a multi-read have a feature flag of their own, which is not offered.
     fn multi_read(&mut self, reader: &mut Reader<'_>) -> Result<NodeRequest, Malformed> {
         let parts = decode::parts(reader, |op, reader| self.read(op, reader, false))?;
-        if !parts.iter().all(|it| matches!(it, Query::Standard(_))) {
+        if !parts.iter().all(|part| matches!(part, Query::Standard(_))) {
             return Ok(NodeRequest::Read(Batch::Multi(parts)));
         }
         // As a standard request, it can be answered between steps.

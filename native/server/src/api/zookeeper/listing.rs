@@ -58,7 +58,7 @@ impl Listing {
                 }
             }
             Source::Watches(watches, connections) => {
-                let watched = connections.iter().filter_map(|it| watched(&watches, it));
+                let watched = connections.iter().filter_map(|connection| watched(&watches, connection));
                 facts.watched = watched.collect();
             }
         }

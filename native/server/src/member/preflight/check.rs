@@ -36,7 +36,7 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     let backups = server.backups.directory.as_deref();
     let state = data(&server.data).and_then(|()| state(server));
     for (flag, outcome) in [
-        ("--data", Some(state.map(|it| warnings.extend(it)))),
+        ("--data", Some(state.map(|found| warnings.extend(found)))),
         ("--audit-log", server.audit_log.as_deref().map(log)),
         ("--backup-dir", backups.map(directory)),
     ] {
@@ -75,7 +75,7 @@ pub(in crate::member) fn member_certificate(server: &Setup) -> anyhow::Result<()
         .iter()
         .filter(|(id, _)| is_checked && **id != server.node.id)
     {
-        if let Some(source) = source_towards(address).filter(|it| !tls.is_for(it)) {
+        if let Some(source) = source_towards(address).filter(|source| !tls.is_for(source)) {
             bail!(
                 "connections to member {id} come from {source}, for which --tls-cert is not \
                  valid: add that address to the certificate, or set \

@@ -63,7 +63,7 @@ impl Preview {
         let (mut major, mut minor) = (old.differences, old.minor_differences);
         if is_swap {
             major.insert(0, LONGER_SESSIONS.into());
-            major.extend(running.and_then(|it| closing_ports(server, it)));
+            major.extend(running.and_then(|running| closing_ports(server, running)));
             if let Some([3, ..5, _]) = port.and_then(ClientPort::version) {
                 preview.plan.push(WAY_BACK_FROM_3_4.into());
             }
@@ -95,11 +95,11 @@ fn data(
             "will use its own data in {}",
             server.data.display()
         )];
-        lines.extend(ask().map(|it| {
+        lines.extend(ask().map(|answer| {
             format!(
                 "warning: another server on its client port has {}, which will not be imported \
          unless you move that directory aside",
-                describe(it)
+                describe(answer)
             )
         }));
         return Ok(lines);
@@ -125,7 +125,7 @@ fn data(
         }
         let is_observer = start.predecessor.observers.contains_key(&server.node.id);
         let mut after = ask().or(before);
-        if after.is_some_and(|it| it.zxid < survey.state.zxid) {
+        if after.is_some_and(|after| after.zxid < survey.state.zxid) {
             // A busy server logs a write before it is committed.
             std::thread::sleep(PAUSE);
             after = ask().or(after);
@@ -158,7 +158,7 @@ fn data(
             }
         }
         // A transaction that is only logged may still be dropped.
-        preview.zxid = survey.state.zxid.min(before.map_or(u64::MAX, |it| it.zxid));
+        preview.zxid = survey.state.zxid.min(before.map_or(u64::MAX, |before| before.zxid));
         (preview.config_acl, preview.has_hard_quotas) = (survey.config_acl, survey.has_hard_quotas);
         if server.members.len() > 1 {
             preview.details.push(
@@ -175,7 +175,7 @@ fn data(
 pub(super) fn client_port(server: &Setup, start: &Start) -> Option<ClientPort> {
     let is_running = start.has_cluster && Identity::of_stopped(&server.data).is_err();
     let address = server.predecessor.clients.as_ref().filter(|_| !is_running);
-    address.map(|it| ClientPort::new(it, &server.security))
+    address.map(|address| ClientPort::new(address, &server.security))
 }
 
 pub(super) fn describe(Served { zxid, znodes }: Served) -> String {

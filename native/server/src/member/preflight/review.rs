@@ -179,7 +179,7 @@ impl Review {
                 lines.extend(service.save(&mut settings, &predecessor, &evidence, old_unit)?);
             } else {
                 // The server will run as ZooKeeper's user, who could not read a file of root.
-                let owner = running.map(|it| it.process.owner);
+                let owner = running.map(|running| running.process.owner);
                 let owner = owner.or(member.map(|member| member.process.owner));
                 let owner = owner.or_else(|| Owner::of(predecessor.data_dir.as_ref()?));
                 let owner = owner.filter(|_| geteuid().is_root());
@@ -262,12 +262,12 @@ impl Review {
     fn accept(&self, losses: Vec<Loss>) -> anyhow::Result<Vec<String>> {
         let (accepted, refused): (Vec<_>, Vec<_>) = losses
             .into_iter()
-            .partition(|loss| self.accept_loss.iter().any(|it| it == loss.setting));
+            .partition(|loss| self.accept_loss.iter().any(|accepted| accepted == loss.setting));
         let line = |loss: &Loss| format!("--{}: {}", loss.setting, loss.text);
         if refused.is_empty() {
             return Ok(accepted
                 .iter()
-                .map(|it| format!("accepted loss of {}", line(it)))
+                .map(|loss| format!("accepted loss of {}", line(loss)))
                 .collect());
         }
         bail!(
@@ -275,7 +275,7 @@ impl Review {
              To keep what it has, check its --zoo-cfg with --save FILE and without overriding \
              these settings, then start with --config FILE. To do without, pass --accept-loss {}",
             Vec::from_iter(refused.iter().map(line)).join("\n  "),
-            Vec::from_iter(refused.iter().map(|it| it.setting)).join(",")
+            Vec::from_iter(refused.iter().map(|loss| loss.setting)).join(",")
         )
     }
 }
@@ -285,7 +285,7 @@ fn evidence(running: &Running, zoo_cfg: Option<&Path>, confirmed: Option<Served>
     if let Some([major, minor, patch]) = running.version {
         process += &format!(", version {major}.{minor}.{patch}");
     }
-    if zoo_cfg.is_some_and(|it| !is_same_file(it, &running.file)) {
+    if zoo_cfg.is_some_and(|file| !is_same_file(file, &running.file)) {
         process += &format!(", started with {}", running.name);
     }
     if running.process.predates(&running.file) {
@@ -305,7 +305,7 @@ fn evidence(running: &Running, zoo_cfg: Option<&Path>, confirmed: Option<Served>
         running
             .doubts
             .iter()
-            .map(|it| format!("not verified: {it}")),
+            .map(|doubt| format!("not verified: {doubt}")),
     );
     lines
 }

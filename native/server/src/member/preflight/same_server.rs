@@ -19,7 +19,7 @@ pub(super) fn check(
 ) -> anyhow::Result<()> {
     let mut differences = Vec::new();
     let answer = clients.and_then(ClientPort::mode);
-    differences.extend(answer.and_then(|it| mode(server, &it)));
+    differences.extend(answer.and_then(|answer| mode(server, &answer)));
     if let Some(running) = running {
         differences.extend(members(server, running, ignored));
         differences.extend(id(server, running));
@@ -72,7 +72,7 @@ fn members(server: &Setup, running: &Running, ignored: &[String]) -> Option<Stri
     let ours = BTreeSet::from_iter(planned.map(|id| (id.server_id(), observers.contains_key(id))));
     let listed = running.placement.servers.iter();
     let listed = listed.filter(|(id, _)| !ignored.contains(&format!("server.{id}")));
-    let theirs = BTreeSet::from_iter(listed.map(|(id, it)| (*id, it.is_observer)));
+    let theirs = BTreeSet::from_iter(listed.map(|(id, listed)| (*id, listed.is_observer)));
     let describe = |servers: &BTreeSet<(u64, bool)>| {
         if servers.len() < 2 {
             return "no other server".to_owned();

@@ -22,7 +22,7 @@ impl Tree {
     /// What a mirror still has of a ZooKeeper that is lost.
     pub(crate) fn of_mirror(mirror: &Machine) -> Self {
         let mut tree = Self::default();
-        for path in mirror.tree().iter().map(|it| it.to_path()) {
+        for path in mirror.tree().iter().map(|znode| znode.to_path()) {
             let znode = mirror.stored_as(&path).expect("the path is from this tree");
             let acl = tree.list(znode.acl.unwrap_or_default().to_vec());
             let stat = StoredStat {
@@ -43,7 +43,7 @@ impl Tree {
         }
         let mark = mirror
             .stored_at(path::MIRROR)
-            .and_then(|it| str::from_utf8(it.data?).ok());
+            .and_then(|znode| str::from_utf8(znode.data?).ok());
         let marked = mark.and_then(|text| u64::from_str_radix(text.strip_prefix("0x")?, 16).ok());
         tree.zxid = marked.unwrap_or(tree.last_write);
         tree

@@ -138,7 +138,7 @@ mod tests {
     }
 
     fn owners(tree: &Tree) -> Vec<u64> {
-        let mut owners: Vec<u64> = tree.znodes.values().map(|it| it.stat.owner).collect();
+        let mut owners: Vec<u64> = tree.znodes.values().map(|znode| znode.stat.owner).collect();
         owners.sort_unstable();
         owners.dedup();
         owners
@@ -171,7 +171,7 @@ mod tests {
         snapshot::write(&machine, &mut bytes).unwrap();
         let has = |owner: u64| {
             let path = format!("/{owner:x}");
-            bytes.windows(path.len()).any(|it| it == path.as_bytes())
+            bytes.windows(path.len()).any(|window| window == path.as_bytes())
         };
         assert!(MARKS.into_iter().all(has));
         assert!(!has(LIKE_A_TTL) && !has(session(255)));

@@ -148,7 +148,7 @@ impl Each<Pem> {
         let own = inspect::flaw(&self.certificate.text, &self.certificate.path);
         let all = Vec::from_iter(
             own.into_iter()
-                .chain(stores.flat_map(|it| inspect::unusable_entries(&it.text, &it.path))),
+                .chain(stores.flat_map(|store| inspect::unusable_entries(&store.text, &store.path))),
         );
         (!all.is_empty()).then(|| all.join("; "))
     }

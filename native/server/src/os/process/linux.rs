@@ -20,8 +20,8 @@ const DEFAULT_EPHEMERAL_PORTS: RangeInclusive<u16> = 32768..=60999;
 
 pub(super) fn matching(is_wanted: fn(&[String]) -> bool) -> (Vec<ServerProcess>, Vec<Hidden>) {
     let tables = [tcp(), tcp6()].into_iter().flatten().flatten();
-    let listening = tables.filter(|it| it.state == TcpState::Listen);
-    let listening = BTreeMap::from_iter(listening.map(|it| (it.inode, it.local_address)));
+    let listening = tables.filter(|socket| socket.state == TcpState::Listen);
+    let listening = BTreeMap::from_iter(listening.map(|socket| (socket.inode, socket.local_address)));
     let (mut visible, mut hidden) = (Vec::new(), Vec::new());
     for process in all_processes().into_iter().flatten().flatten() {
         let arguments = arguments(process.pid);
@@ -75,7 +75,7 @@ fn read(
         pid: process.pid,
         owner,
         arguments: arguments.to_vec(),
-        variables: variables.map(|(key, it)| (text(key), text(it))).collect(),
+        variables: variables.map(|(key, value)| (text(key), text(value))).collect(),
         directory: process.cwd().ok()?,
         sockets,
         open_files,
@@ -100,8 +100,8 @@ fn as_user<T>(owner: Owner, read: impl Fn() -> Option<T>) -> Option<T> {
 /// have written Java's files.
 fn started(process: &Process) -> Option<SystemTime> {
     let threads = process.tasks().ok()?.flatten();
-    let threads = threads.filter(|it| it.tid != process.pid);
-    let first = threads.filter_map(|it| Some(it.stat().ok()?.starttime));
+    let threads = threads.filter(|thread| thread.tid != process.pid);
+    let first = threads.filter_map(|thread| Some(thread.stat().ok()?.starttime));
     let ticks = first.min().unwrap_or(process.stat().ok()?.starttime);
     // The count of ticks was rounded down.
     let since_boot = (ticks + 1) * 1_000_000 / procfs::ticks_per_second();

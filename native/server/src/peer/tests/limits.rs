@@ -157,7 +157,7 @@ async fn the_largest_handshake_fits_and_loses_no_field() {
         let mut far = Socket::new(far, Role::Server, &Total::default());
         send_handshake(&mut near.writer, &sent).await.unwrap();
         let read = read_handshake(&mut far.reader).await.unwrap();
-        let [sent, read] = [sent, read].map(|it| serde_json::to_string(&it).unwrap());
+        let [sent, read] = [sent, read].map(|message| serde_json::to_string(&message).unwrap());
         assert!(sent == read);
     }
 }

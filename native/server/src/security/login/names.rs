@@ -151,13 +151,13 @@ impl Rule {
                 ..
             } => {
                 let text = format.fill(|number| parts[number]);
-                if filter.as_ref().is_some_and(|it| !it.is_match(&text)) {
+                if filter.as_ref().is_some_and(|filter| !filter.is_match(&text)) {
                     return None;
                 }
                 Some(
                     substitution
                         .as_ref()
-                        .map(|it| it.apply(&text))
+                        .map(|substitution| substitution.apply(&text))
                         .unwrap_or(text),
                 )
             }
@@ -173,7 +173,7 @@ impl Substitution {
             && let Some(whole) = found.get(0)
         {
             result += &text[copied..whole.start()];
-            result += &self.to.fill(|n| found.get(n).map_or("", |it| it.as_str()));
+            result += &self.to.fill(|n| found.get(n).map_or("", |group| group.as_str()));
             copied = whole.end();
             next = match (self.is_global, whole.is_empty()) {
                 (false, _) => None,
@@ -181,7 +181,7 @@ impl Substitution {
                 (true, true) => text[copied..]
                     .chars()
                     .next()
-                    .map(|it| copied + it.len_utf8()),
+                    .map(|letter| copied + letter.len_utf8()),
             };
         }
         result + &text[copied..]
@@ -201,10 +201,10 @@ impl Template {
                         .next()
                         .as_ref()
                         .and_then(digit)
-                        .filter(|it| *it <= last);
+                        .filter(|group| *group <= last);
                     let mut number =
                         first.ok_or_else(|| format!("{text} may refer only to $0 to ${last}"))?;
-                    while let Some(longer) = rest.peek().and_then(digit).map(|it| number * 10 + it)
+                    while let Some(longer) = rest.peek().and_then(digit).map(|next| number * 10 + next)
                         && longer <= last
                     {
                         number = longer;

@@ -307,7 +307,7 @@ fn origin(text: &str) -> Result<String, String> {
         !part.is_empty()
             && part
                 .chars()
-                .all(|it| it.is_ascii_alphanumeric() || "-_.:[]".contains(it))
+                .all(|letter| letter.is_ascii_alphanumeric() || "-_.:[]".contains(letter))
     };
     let Some((scheme, _)) = text
         .split_once("://")

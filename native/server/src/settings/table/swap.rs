@@ -94,7 +94,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "A port, such as `zk-listen`, whose address 0.0.0.0 includes IPv6, as in Java.",
         caution: "Firewall rules must then cover both address families.",
         value: Value::List(|server, name| {
-            let port = PORTS.into_iter().find(|it| *it == name);
+            let port = PORTS.into_iter().find(|port| *port == name);
             let port = port.ok_or_else(|| format!("{name} is not one of {}", PORTS.join(", ")))?;
             server.predecessor.dual_stack.push(port);
             Ok(())

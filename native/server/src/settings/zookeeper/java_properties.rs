@@ -75,7 +75,7 @@ fn unescape(text: &str) -> Option<String> {
     Some(
         String::from_utf16(&units)
             .ok()?
-            .trim_matches(|it| it <= ' ')
+            .trim_matches(|letter| letter <= ' ')
             .into(),
     )
 }

@@ -61,7 +61,7 @@ pub(crate) fn find(
 
 impl Comparison<'_> {
     fn lose(&mut self, setting: &'static str, text: impl Into<String>) {
-        if self.losses.iter().all(|it| it.setting != setting) {
+        if self.losses.iter().all(|loss| loss.setting != setting) {
             let text = text.into();
             self.losses.push(Loss { setting, text });
         }
@@ -72,8 +72,8 @@ impl Comparison<'_> {
     }
 
     fn overlooked_guards(&mut self, needed: &Settings) {
-        for name in crate::settings::SETTINGS.iter().map(|it| it.name) {
-            if self.is_given(name) || !GUARDS.split(' ').any(|it| name.starts_with(it)) {
+        for name in crate::settings::SETTINGS.iter().map(|setting| setting.name) {
+            if self.is_given(name) || !GUARDS.split(' ').any(|prefix| name.starts_with(prefix)) {
                 continue;
             }
             match (needed.0.get(name), self.planned.0.get(name)) {
@@ -89,7 +89,7 @@ impl Comparison<'_> {
     fn weakened_guards(&mut self) {
         let ours = &self.server.node.enforce_auth;
         if let Some(theirs) = self.real.0.get("enforce-auth")
-            && (ours.is_empty() || ours.iter().any(|it| !theirs.contains(it)))
+            && (ours.is_empty() || ours.iter().any(|scheme| !theirs.contains(scheme)))
         {
             let text = format!("ZooKeeper requires {}", theirs.join(" or "));
             self.lose("enforce-auth", text);
@@ -102,7 +102,7 @@ impl Comparison<'_> {
         let security = &self.server.security;
         let takes_plain = security
             .zk_tls
-            .map_or(security.allows_plain_clients, |it| it != PortTls::Required);
+            .map_or(security.allows_plain_clients, |mode| mode != PortTls::Required);
         if self.real.given("tls-cert").is_some()
             && self.real.given("zk-tls").is_none()
             && takes_plain
@@ -120,8 +120,8 @@ impl Comparison<'_> {
             let Some(port) = self.real.given(name).and_then(port_of) else {
                 continue;
             };
-            let text = match sockets.iter().find(|it| it.port() == port) {
-                Some(theirs) if ours.as_ref().is_some_and(|it| is_at(it, theirs)) => continue,
+            let text = match sockets.iter().find(|socket| socket.port() == port) {
+                Some(theirs) if ours.as_ref().is_some_and(|address| is_at(address, theirs)) => continue,
                 Some(theirs) => format!(
                     "ZooKeeper serves clients on {}, and the plan on {}",
                     SocketAddr::new(theirs.ip().to_canonical(), port),
@@ -137,7 +137,7 @@ impl Comparison<'_> {
         let own = self.server.node.id;
         for (id, ours) in &self.server.members {
             let listed = self.running.placement.servers.get(&id.server_id());
-            if let Some(theirs) = listed.and_then(|it| host_port(&it.quorum).ok())
+            if let Some(theirs) = listed.and_then(|server| host_port(&server.quorum).ok())
                 && *id != own
                 && !is_any(&theirs)
                 && !is_same_address(&theirs, ours)
@@ -171,7 +171,7 @@ impl Comparison<'_> {
         let theirs = Allowed::parse(self.real.given(NAME).unwrap_or_default());
         let ours = &self.server.words;
         let only_in = |one: &Allowed, other: &Allowed, words: &[&str]| {
-            let words = words.iter().filter(|it| one.has(it) && !other.has(it));
+            let words = words.iter().filter(|word| one.has(word) && !other.has(word));
             Vec::from_iter(words.copied()).join(",")
         };
         let (lost, new) = (
@@ -190,7 +190,7 @@ impl Comparison<'_> {
         let theirs = self
             .real
             .given("request-bytes")
-            .and_then(|it| it.parse().ok());
+            .and_then(|text| text.parse().ok());
         let (theirs, ours) = (
             theirs.unwrap_or(DEFAULT_MAXBUFFER),
             self.server.node.request_bytes,
@@ -205,7 +205,7 @@ impl Comparison<'_> {
 /// Java spells out the zeros of an IPv6 address.
 fn is_same_address(one: &str, other: &str) -> bool {
     let socket = |text: &str| text.parse::<SocketAddr>().ok();
-    one.eq_ignore_ascii_case(other) || socket(one).is_some_and(|it| socket(other) == Some(it))
+    one.eq_ignore_ascii_case(other) || socket(one).is_some_and(|first| socket(other) == Some(first))
 }
 
 /// Whether listening on `address` reaches exactly as far as this socket.
@@ -213,5 +213,5 @@ fn is_at(address: &str, socket: &SocketAddr) -> bool {
     let ip = socket.ip().to_canonical();
     let mut resolved = address.to_socket_addrs().into_iter().flatten();
     port_of(address) == Some(socket.port())
-        && (ip.is_unspecified() && is_any(address) || resolved.any(|it| it.ip() == ip))
+        && (ip.is_unspecified() && is_any(address) || resolved.any(|address| address.ip() == ip))
 }

@@ -64,9 +64,9 @@ impl Predecessor {
         &self,
     ) -> impl Iterator<Item = (&'static str, Vec<String>)> {
         fn list(items: impl IntoIterator<Item: ToString>) -> Vec<String> {
-            items.into_iter().map(|it| it.to_string()).collect()
+            items.into_iter().map(|item| item.to_string()).collect()
         }
-        let path = |path: &Option<PathBuf>| list(path.iter().map(|it| it.display()));
+        let path = |path: &Option<PathBuf>| list(path.iter().map(|path| path.display()));
         let directory = self.needs_directory.iter().map(|_| "directory");
         let data = self.needs_data.iter().map(|_| "data");
         let observers = self.observers.iter();
@@ -76,7 +76,7 @@ impl Predecessor {
             ("zookeeper-log-dir", path(&self.log_dir)),
             (
                 "zookeeper-zxid",
-                list(Some(self.least_zxid).filter(|it| *it > 0)),
+                list(Some(self.least_zxid).filter(|zxid| *zxid > 0)),
             ),
             ("zookeeper-require", list(directory.chain(data))),
             ("zookeeper-observer", list(observers)),

@@ -70,12 +70,12 @@ impl Settings {
                 i64::MAX
             );
             if setting.is_secret() {
-                let literals = Vec::from_iter(values.extract_if(.., |it| !it.starts_with('@')));
+                let literals = Vec::from_iter(values.extract_if(.., |value| !value.starts_with('@')));
                 ensure!(
                     name != "sasl-user"
                         || literals
                             .iter()
-                            .all(|it| it.trim() == it && !it.contains('\n')),
+                            .all(|literal| literal.trim() == literal && !literal.contains('\n')),
                     "a SASL password ends with a space or has a line break, so it cannot be saved: \
                      change it"
                 );
@@ -92,12 +92,12 @@ impl Settings {
         text.extend(
             evidence
                 .iter()
-                .flat_map(|it| it.lines())
+                .flat_map(|evidence| evidence.lines())
                 .map(|line| format!("# {line}\n")),
         );
         // The required settings come last, so a truncated copy cannot start without its protection.
-        text += &self.render(|it| !matches!(it.default, Preset::Required));
-        text += &self.render(|it| matches!(it.default, Preset::Required));
+        text += &self.render(|setting| !matches!(setting.default, Preset::Required));
+        text += &self.render(|setting| matches!(setting.default, Preset::Required));
         // Otherwise the start would be the first to fail, after ZooKeeper has stopped.
         parse(&text).context("the settings cannot be saved")?;
         files.push((path.to_owned(), text));

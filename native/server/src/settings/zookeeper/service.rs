@@ -73,7 +73,7 @@ impl Service {
             entries => entries
                 .with_context(|| format!("{}: run this as root", unreadable(&data)))?
                 .flatten()
-                .any(|it| it.file_name() != "lost+found"),
+                .any(|entry| entry.file_name() != "lost+found"),
         };
         for (folder, is_used) in [
             (&data, is_used),
@@ -108,7 +108,7 @@ impl Service {
         let imported = if member.is_some() { &[][..] } else { &old };
 
         let copies = copies::redirect(settings, self)?;
-        let mut files = Vec::from_iter(copies.iter().map(|it| (it.path.clone(), it.bytes.clone())));
+        let mut files = Vec::from_iter(copies.iter().map(|copy| (copy.path.clone(), copy.bytes.clone())));
         let drop_ins = self.drop_ins(imported, old_unit)?;
         files.extend(drop_ins.into_iter().map(|(path, text)| (path, text.into())));
         if !imported.is_empty() {
@@ -127,7 +127,7 @@ impl Service {
         for (path, bytes) in files {
             if path.exists() {
                 ensure!(
-                    fs::read(&path).is_ok_and(|it| it == bytes),
+                    fs::read(&path).is_ok_and(|present| present == bytes),
                     "cannot save {}, which already exists: move it aside",
                     path.display()
                 );

@@ -116,7 +116,7 @@ impl ZooCfg {
                 draft
                     .notes
                     .into_iter()
-                    .filter(|it| it.contains("as in Java")),
+                    .filter(|note| note.contains("as in Java")),
             );
             bail!(
                 "{} cannot be used as is:\n  {}\nto ignore a key, list it in --zoo-cfg-ignore",

@@ -107,7 +107,7 @@ impl<'a> Leader<'a> {
 
     pub(super) async fn successor(&self) -> Option<Self> {
         let next = Self::among(&self.survey().await, self.access).await?;
-        next.ok().filter(|it| it.cluster == self.cluster)
+        next.ok().filter(|status| status.cluster == self.cluster)
     }
 
     /// Sends a request, and returns the body of a reply that means success.
@@ -159,7 +159,7 @@ async fn own_address(found: &str, status: &Status, access: &Access) -> Result<St
         .members
         .iter()
         .find(|member| Some(member.id) == status.id);
-    let Some(own) = own.map(|it| &it.address).filter(|it| *it != found) else {
+    let Some(own) = own.map(|member| &member.address).filter(|address| *address != found) else {
         return Ok(found.into());
     };
     let is_at = async |address: &str| {

@@ -62,7 +62,7 @@ impl Args {
         cluster
             .members
             .iter()
-            .try_for_each(|it| cluster.may_stop(it.id))?;
+            .try_for_each(|member| cluster.may_stop(member.id))?;
         Ok("any one member may stop".into())
     }
 }

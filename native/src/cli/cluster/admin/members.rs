@@ -80,8 +80,8 @@ pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
 /// remember it.
 async fn warn_of_founding_risk(leader: &Leader<'_>) {
     let answers = leader.survey().await;
-    let warnings = statuses(&answers).flat_map(|(_, it)| &it.warnings);
-    for warning in warnings.filter(|it| it.kind == Warning::COULD_FOUND_RIVAL) {
+    let warnings = statuses(&answers).flat_map(|(_, status)| &status.warnings);
+    for warning in warnings.filter(|warning| warning.kind == Warning::COULD_FOUND_RIVAL) {
         errln!("warning: {}", warning.message);
     }
 }
@@ -92,10 +92,10 @@ impl Add {
         let pending = members
             .pending
             .iter()
-            .find(|it| it.role.is_some() && members.waiting.is_empty());
+            .find(|change| change.role.is_some() && members.waiting.is_empty());
         if let Some(id) = self
             .id
-            .or(pending.map(|it| it.id))
+            .or(pending.map(|change| change.id))
             .filter(|_| !self.learner)
             && let Some(outcome) = pending::resume(leader, id).await
         {
@@ -142,9 +142,9 @@ impl Add {
         let with_done = |done: &[String], why: String| [done, &[why]].concat().join("\n");
         loop {
             let mut waiting = leader.members().await?.waiting;
-            waiting.retain(|it| self.id.is_none_or(|id| id == it.id));
+            waiting.retain(|applicant| self.id.is_none_or(|id| id == applicant.id));
             let has_heard_all = ALL_HAVE_GREETED <= begun.elapsed();
-            let next = waiting.iter().find(|it| obstacle(it, &waiting).is_none());
+            let next = waiting.iter().find(|applicant| obstacle(applicant, &waiting).is_none());
             match next.filter(|_| has_heard_all) {
                 Some(next) => match self
                     .add_one(
@@ -167,7 +167,7 @@ impl Add {
                     Err(Failed(code, why)) => return Err(Failed(code, with_done(&done, why))),
                 },
                 None if !has_heard_all => sleep(ASK_EVERY).await,
-                None => match waiting.iter().find_map(|it| obstacle(it, &waiting)) {
+                None => match waiting.iter().find_map(|applicant| obstacle(applicant, &waiting)) {
                     Some(why) => return Err(Failed(1, with_done(&done, why))),
                     None if !done.is_empty() => return Ok(done.join("\n")),
                     None if begun.elapsed() < TIMEOUT => sleep(ASK_EVERY).await,
@@ -223,9 +223,9 @@ pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> 
         let until = Instant::now() + ALL_HAVE_GREETED;
         let address = loop {
             let waiting = leader.members().await?.waiting;
-            let new = waiting.into_iter().find(|it| it.id == *id);
+            let new = waiting.into_iter().find(|applicant| applicant.id == *id);
             if new.is_some() || Instant::now() >= until {
-                break new.map(|it| it.address).filter(|it| !it.is_empty());
+                break new.map(|applicant| applicant.address).filter(|address| !address.is_empty());
             }
             sleep(ASK_EVERY).await;
         };
@@ -249,8 +249,8 @@ pub(super) fn cancel(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> {
         let members = leader.members().await?.members;
         let role = members
             .iter()
-            .find(|it| it.id == *id)
-            .map_or("not a member".into(), |it| format!("a {}", it.role));
+            .find(|member| member.id == *id)
+            .map_or("not a member".into(), |member| format!("a {}", member.role));
         Ok(format!("cancelled: server {id} is {role}"))
     })
 }

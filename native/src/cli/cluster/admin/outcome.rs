@@ -72,7 +72,7 @@ impl Request {
     }
 
     fn member<'a>(&self, status: &'a Status) -> Option<&'a Member> {
-        status.members.iter().find(|it| it.id == self.id)
+        status.members.iter().find(|member| member.id == self.id)
     }
 }
 

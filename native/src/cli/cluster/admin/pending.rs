@@ -22,7 +22,7 @@ const PRINT_EVERY: Duration = Duration::from_secs(2);
 const NO_PROGRESS: Duration = Duration::from_secs(65);
 
 fn role_of(members: &[Member], id: u64) -> Option<MemberRole> {
-    members.iter().find(|it| it.id == id).map(|it| it.role)
+    members.iter().find(|member| member.id == id).map(|member| member.role)
 }
 
 struct Watch<'a> {
@@ -48,7 +48,7 @@ pub(super) async fn change(
     body: &str,
 ) -> Result<(), Failed> {
     let mut watch = Watch::new(leader, id);
-    watch.request = leader.status().await.map(|it| Request::new(id, goal, it));
+    watch.request = leader.status().await.map(|status| Request::new(id, goal, status));
     let failed = tokio::select! {
         reply = leader.ask_within(Duration::MAX, method, path, body) => match reply {
             Ok(_) => return Ok(()),
@@ -76,7 +76,7 @@ pub(super) async fn cancel<'a>(leader: &Leader<'a>, id: u64) -> Result<Leader<'a
     let mut watch = Watch::new(leader, id);
     watch.request = before
         .filter(|_| is_outcome_unknown(&failed.1))
-        .map(|it| Request::new(id, Goal::Cancellation, it));
+        .map(|status| Request::new(id, Goal::Cancellation, status));
     while watch.request.is_some() && watch.moved_at.elapsed() < NO_PROGRESS {
         sleep(ASK_EVERY).await;
         watch.ask().await;
@@ -97,12 +97,12 @@ pub(super) async fn resume(leader: &Leader<'_>, id: u64) -> Option<Result<(), Fa
     let Members {
         pending, waiting, ..
     } = leader.members().await.ok()?;
-    let is_new = waiting.iter().any(|it| it.id == id);
+    let is_new = waiting.iter().any(|applicant| applicant.id == id);
     let mut watch = Watch::new(leader, id);
     watch.last = Some(
         pending
             .into_iter()
-            .find(|it| it.id == id && it.role == Some(MemberRole::Voter) && !is_new)?,
+            .find(|change| change.id == id && change.role == Some(MemberRole::Voter) && !is_new)?,
     );
     Some(watch.follow().await)
 }
@@ -135,14 +135,14 @@ impl<'a> Watch<'a> {
                 continue;
             };
             let role = role_of(&members, id);
-            match (pending.into_iter().find(|it| it.id == id), &self.last) {
+            match (pending.into_iter().find(|change| change.id == id), &self.last) {
                 (None, None) => match self.is_made().await {
                     Some(true) => return Ok(()),
                     // A member that has not replied may yet pass the request on.
                     Some(false) if self.is_dropped => return Err(not_made()),
                     _ => {}
                 },
-                (Some(now), last) if last.as_ref().is_none_or(|it| it.role == now.role) => {
+                (Some(now), last) if last.as_ref().is_none_or(|last| last.role == now.role) => {
                     self.note(now)
                 }
                 (None, Some(last)) if last.role == role => return Ok(()),
@@ -177,7 +177,7 @@ impl<'a> Watch<'a> {
         let reply = reply.filter(|all| {
             all.members
                 .iter()
-                .any(|it| it.leads && Some(it.id) == self.leader.id)
+                .any(|member| member.leads && Some(member.id) == self.leader.id)
         });
         if reply.is_none()
             && let Some(next) = self.leader.successor().await
@@ -191,11 +191,11 @@ impl<'a> Watch<'a> {
         let was_blocked = self
             .last
             .as_ref()
-            .is_some_and(|it| !it.unreachable.is_empty());
+            .is_some_and(|last| !last.unreachable.is_empty());
         if !now.unreachable.is_empty() && !was_blocked {
             errln!("member {} {}", self.id, outlook(&now));
         }
-        let position = |it: &PendingChange| (it.matched, it.copied_bytes);
+        let position = |change: &PendingChange| (change.matched, change.copied_bytes);
         if self.last.as_ref().map(position) != Some(position(&now)) {
             self.moved_at = Instant::now();
         }
@@ -219,8 +219,8 @@ impl<'a> Watch<'a> {
                 .elapsed()
                 .mul_f64(missing as f64 / (then - missing) as f64)
         });
-        let left = left.map_or_else(String::new, |it| {
-            format!(", about {} left", HumanDuration(it))
+        let left = left.map_or_else(String::new, |left| {
+            format!(", about {} left", HumanDuration(left))
         });
         errln!(
             "member {} has copied {} of {}{left}",

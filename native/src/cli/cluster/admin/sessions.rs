@@ -56,7 +56,7 @@ pub(super) fn list(operator: &Operator) -> anyhow::Result<ExitCode> {
 }
 
 fn table(all: &Sessions) -> String {
-    let cell = |number: Option<u64>| number.map_or("-".into(), |it| it.to_string());
+    let cell = |number: Option<u64>| number.map_or("-".into(), |number| number.to_string());
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     table.set_header([

@@ -148,7 +148,7 @@ async fn expire(own: Own, body: Bytes) -> Result<Response, Refusal> {
     // The nodes inherit this variable.
     if let Some(token) = std::env::var("OTTERKEEPER_ADMIN_TOKEN")
         .ok()
-        .and_then(|it| Secret::read(&it).ok())
+        .and_then(|token| Secret::read(&token).ok())
         && let Ok(token) = token.token()
     {
         request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));

@@ -129,10 +129,10 @@ async fn has_free_entry(session: &Session<'_>, path: &str) -> Result<bool, Failu
         listed => listed,
     };
     let claims = list("taken", usize::MAX).await?.into_iter();
-    let others = claims.filter(|it| it.stat.ephemeral_owner != session.client.session());
-    let taken: HashSet<String> = others.map(|it| it.name).collect();
+    let others = claims.filter(|claim| claim.stat.ephemeral_owner != session.client.session());
+    let taken: HashSet<String> = others.map(|claim| claim.name).collect();
     let entries = list("entries", taken.len() + 1).await?;
-    Ok(entries.iter().any(|it| !taken.contains(&it.name)))
+    Ok(entries.iter().any(|entry| !taken.contains(&entry.name)))
 }
 
 /// Prints an entry: its data as it is, or in JSON with what `about` says of it.

@@ -55,7 +55,7 @@ pub(super) fn run(servers: &[Server], count: u32, authority: &Path) -> anyhow::R
             "kind": "reconnect",
             "connections": count,
             "seconds": round(longest.unwrap_or_default().as_secs_f64()),
-            "failed_attempts": resumed.iter().map(|(it, _)| it.failed_attempts).sum::<u32>(),
+            "failed_attempts": resumed.iter().map(|(resumed, _)| resumed.failed_attempts).sum::<u32>(),
             "wait": percentiles(&waits),
         }))
     })

@@ -45,7 +45,7 @@ impl Server {
                 let host = host.trim_matches(['[', ']']);
                 self.tls
                     .as_ref()
-                    .map(|it| Tls::new(it, host).map(Box::new))
+                    .map(|tls| Tls::new(tls, host).map(Box::new))
                     .transpose()?
             },
         })

@@ -102,7 +102,7 @@ impl Run<'_> {
         let mut create_all = |paths: &[String]| {
             paths
                 .iter()
-                .for_each(|it| link.queue(&create, it.as_bytes(), 0));
+                .for_each(|path| link.queue(&create, path.as_bytes(), 0));
             let check = |path: &String| setup::check(path.as_bytes(), link.answer()?);
             paths.iter().try_for_each(check)
         };
@@ -146,7 +146,7 @@ impl Run<'_> {
             let start = |number: u32| {
                 let server = &servers[number as usize % servers.len()];
                 thread::Builder::new().spawn_scoped(scope, move || {
-                    let result = Client::open(self, server, number).and_then(|it| it.run(pattern));
+                    let result = Client::open(self, server, number).and_then(|client| client.run(pattern));
                     self.active.fetch_sub(1, Ordering::Relaxed);
                     result.with_context(|| format!("a client of {} failed", server.name))
                 })

@@ -133,7 +133,7 @@ impl Model {
         }
         attempt.observed = run.events();
         let has_ended =
-            run.has_reached(*end) || until.as_ref().is_some_and(|it| it.is_done(&run.sim));
+            run.has_reached(*end) || until.as_ref().is_some_and(|until| until.is_done(&run.sim));
         if goal.is_reached(&run.sim, has_ended) {
             attempt.goals.pop();
         }
@@ -189,7 +189,7 @@ impl Model {
                 self.course
                     .attempt
                     .iter_mut()
-                    .for_each(|it| it.picked = picked);
+                    .for_each(|attempt| attempt.picked = picked);
             }
             Action::Travel(speed @ (Travel::Speed(_) | Travel::Pace(_))) => {
                 self.update_travel(speed)
@@ -209,7 +209,7 @@ impl Model {
                 let wanted = self.interventions(action);
                 for choice in self.choices() {
                     let meant = self.meant(choice.script.split(';').next().unwrap_or_default());
-                    if !meant.is_empty() && meant.iter().all(|it| wanted.contains(it)) {
+                    if !meant.is_empty() && meant.iter().all(|line| wanted.contains(line)) {
                         self.make_move(&choice.id);
                     }
                 }

@@ -24,7 +24,7 @@ fn press(model: &mut Model, id: &str) {
 fn tells(model: &mut Model, headlines: &[&str]) {
     for words in headlines {
         let mut seen: Vec<String> = Vec::new();
-        while seen.iter().filter(|it| it.contains(words)).count() < 5 {
+        while seen.iter().filter(|text| text.contains(words)).count() < 5 {
             model.frame(100.0);
             seen.push(model.headline().text);
             if seen.len() > 200 {
@@ -140,7 +140,7 @@ fn a_press_during_a_handover_hits_the_next_holder() {
                 model
                     .choices()
                     .iter()
-                    .any(|it| it.id == name && it.is_possible)
+                    .any(|choice| choice.id == name && choice.is_possible)
             );
             press(model, name);
             tells(model, &[point]);
@@ -162,7 +162,7 @@ fn only_znodes_in_a_line_move_and_no_message_covers_the_tree() {
                 model.frame(100.0);
                 let layout = model.tree_layout().0;
                 assert_eq!(layout.size, before.size, "{}", scene.name());
-                for old in before.boxes.iter().filter(|it| !it.path.is_empty()) {
+                for old in before.boxes.iter().filter(|znode| !znode.path.is_empty()) {
                     let Some(new) = layout.boxes.iter().find(|new| new.path == old.path) else {
                         continue;
                     };
@@ -171,10 +171,10 @@ fn only_znodes_in_a_line_move_and_no_message_covers_the_tree() {
                     assert!(is_in_line || new.middle == old.middle, "{}", old.path);
                     assert_eq!(new.parent, old.parent, "{}", old.path);
                 }
-                for parcel in model.parcels().iter().filter(|it| !it.text.is_empty()) {
+                for parcel in model.parcels().iter().filter(|parcel| !parcel.text.is_empty()) {
                     let label = (parcel.spot, pill(&parcel.text, 1.0));
                     let mut boxes = layout.boxes.iter();
-                    assert!(!boxes.any(|it| overlap(label, (it.middle, layout.box_size))));
+                    assert!(!boxes.any(|znode| overlap(label, (znode.middle, layout.box_size))));
                 }
                 before = layout;
             }
@@ -242,7 +242,7 @@ fn a_new_job_rings_a_bell_and_a_dead_workers_job_is_taken_over() {
 fn is_ringing(model: &Model) -> bool {
     let (layout, guests) = model.tree_layout();
     let threads = model.threads(&layout, &guests);
-    threads.iter().any(|it| it.tie == Tie::Rings)
+    threads.iter().any(|thread| thread.tie == Tie::Rings)
 }
 
 #[test]
@@ -298,7 +298,7 @@ fn every_application_keeps_its_sessions_when_nodes_die() {
     for scene in boards::scenes() {
         let model = &mut opened(scene.name());
         let sessions =
-            |it: &Model| Vec::from_iter(it.sim().clients().map(|it| (it.session, it.attached)));
+            |model: &Model| Vec::from_iter(model.sim().clients().map(|client| (client.session, client.attached)));
         let before = sessions(model);
         model.update(Ui::Menu(Some(NodeId(1))));
         model.update(Intervene::Kill);
@@ -344,7 +344,7 @@ fn a_watch_rings_while_its_notification_travels() {
     let mut rings = 0;
     for _ in 0..100 {
         model.frame(50.0);
-        let says = |text: &str| model.parcels().iter().any(|it| it.text == text);
+        let says = |text: &str| model.parcels().iter().any(|parcel| parcel.text == text);
         let is_ringing = is_ringing(&model);
         assert_eq!(is_ringing, says("/config changed"));
         rings += usize::from(is_ringing);
@@ -380,7 +380,7 @@ fn the_console_shows_the_visitors_commands_and_not_the_applications() {
     model.update(Ui::ClientMenu(A));
     model.type_in("ls /");
     model.seek(Span::from_ms(20_000));
-    let mut clients = Vec::from_iter(model.console_lines().iter().filter_map(|it| it.client));
+    let mut clients = Vec::from_iter(model.console_lines().iter().filter_map(|line| line.client));
     clients.dedup();
     assert_eq!(clients, [ClientId(4)]);
 }

@@ -23,7 +23,7 @@ fn watch(model: &mut Model, frames: usize) {
 fn every_solution_works_at_any_pace_and_only_bugs_break_guarantees() {
     let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../www/challenges"));
     assert_eq!(
-        boards::challenges().filter(|it| !it.is_rule()).count(),
+        boards::challenges().filter(|board| !board.is_rule()).count(),
         files.unwrap().count()
     );
     for board in boards::challenges() {
@@ -137,7 +137,7 @@ fn a_challenge_allows_only_its_own_moves() {
     assert!(!model.open_challenge("own-fsync", "write.write"));
     assert!(!model.open_challenge("crown", "rejoin-9"));
     let offered = opened("two-holders", "freeze-a").choices();
-    assert!(offered.iter().all(|it| it.button.name != "wake"));
+    assert!(offered.iter().all(|choice| choice.button.name != "wake"));
     assert!(!model.open_challenge("two-holders", "isolate-1.store-b.store-a"));
 }
 
@@ -163,10 +163,10 @@ fn every_planted_bug_ends_on_a_picture_of_its_damage() {
         let reports = model
             .guests()
             .into_iter()
-            .filter_map(|it| model.call_report(it));
-        facts.extend(reports.map(|it| format!("{} ({})", it.verdict, it.detail)));
+            .filter_map(|guest| model.call_report(guest));
+        facts.extend(reports.map(|report| format!("{} ({})", report.verdict, report.detail)));
         facts.join(", ")
     };
-    let rules = boards::challenges().filter(|it| it.is_rule());
+    let rules = boards::challenges().filter(|board| board.is_rule());
     assert_eq!(Vec::from_iter(rules.map(picture)), pictures);
 }

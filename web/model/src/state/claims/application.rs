@@ -104,15 +104,15 @@ impl Model {
     pub(crate) fn stale_holder(&self) -> Option<ClientId> {
         let highest = self.cluster().stores().next()?.1.greatest();
         let is_stale =
-            |it| matches!(it, RecipeStatus::Holding { token: Some(own) } if own < highest);
-        let mut frozen = self.sim().clients().filter(|it| it.paused).map(|it| it.id);
+            |status| matches!(status, RecipeStatus::Holding { token: Some(own) } if own < highest);
+        let mut frozen = self.sim().clients().filter(|client| client.paused).map(|client| client.id);
         frozen.find(|id| self.sim().statuses(*id).any(|recipe| is_stale(recipe.2)))
     }
 
     fn has_frozen_master(&self) -> bool {
-        let frozen = self.sim().clients().filter(|it| it.paused);
+        let frozen = self.sim().clients().filter(|client| client.paused);
         let mut recipes = frozen.flat_map(|client| self.sim().statuses(client.id));
-        recipes.any(|it| matches!(it, (RecipeKind::Election, _, RecipeStatus::Holding { .. })))
+        recipes.any(|recipe| matches!(recipe, (RecipeKind::Election, _, RecipeStatus::Holding { .. })))
     }
 }
 

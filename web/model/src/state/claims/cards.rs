@@ -84,7 +84,7 @@ impl Model {
         let places = self.scene().map_or(&[][..], |_| PLACES);
         let mut deleted = self.deleted_znodes();
         // A claim that has ended would look like the one that replaces it.
-        deleted.retain(|it| places.is_empty() || !it.path().starts_with("/queue/"));
+        deleted.retain(|znode| places.is_empty() || !znode.path().starts_with("/queue/"));
         let cards = guests.len() + self.stores().len();
         let (tree, aspect) = (self.newest_tree(), self.stage.aspect);
         let layout = TreeLayout::new(tree, &deleted, places, cards, aspect);
@@ -96,10 +96,10 @@ impl Model {
         let deleted = || {
             self.deleted_znodes()
                 .into_iter()
-                .find(|it| it.path() == path)
+                .find(|znode| znode.path() == path)
         };
         let znode = self.newest_tree()?.get(path).or_else(deleted)?;
-        self.client_of(Some(znode.stat().ephemeral_owner).filter(|it| it.0 != 0)?)
+        self.client_of(Some(znode.stat().ephemeral_owner).filter(|owner| owner.0 != 0)?)
     }
 
     /// The short name of a znode. Recipes use random names, and an election is built on a lock.
@@ -153,7 +153,7 @@ impl Model {
     ) -> impl DoubleEndedIterator<Item = (ClientId, &ClientEvent)> {
         let recent = if self.scene().is_some() {
             let (journal, now) = (self.run.journal(), self.sim().now());
-            &journal[journal.partition_point(|it| now.since(it.time) > RECENT)..]
+            &journal[journal.partition_point(|event| now.since(event.time) > RECENT)..]
         } else {
             let last = self.run.interventions().last().map(|one| one.event);
             self.run.journal_after(last.unwrap_or(u64::MAX))
@@ -166,9 +166,9 @@ impl Model {
     pub(crate) fn notification(&self, id: ClientId) -> Option<&WatchEvent> {
         // A consumer hears of every change to its queue, but only a new entry is news.
         let recipes = self.cluster().recipes(id);
-        let queue = recipes.iter().find(|it| it.kind == RecipeKind::Consumer);
+        let queue = recipes.iter().find(|recipe| recipe.kind == RecipeKind::Consumer);
         let is_news = |event: &WatchEvent| {
-            queue.is_none_or(|it| !event.path.starts_with(it.path))
+            queue.is_none_or(|queue| !event.path.starts_with(queue.path))
                 || queue_of_new_entry(event).is_some()
         };
         self.client_events()
@@ -203,8 +203,8 @@ impl Model {
         let seat = self.newest_tree().and_then(|tree| tree.get(MASTER));
         // A master that has lost its connection stops acting as one.
         let is_master = held(RecipeKind::Election).is_some() && guest.is_attached
-            || seat.is_some_and(|it| Some(it.stat().ephemeral_owner) == self.session_of(guest.id));
-        let is_frozen = cluster.clients().any(|it| it.id == guest.id && it.paused);
+            || seat.is_some_and(|znode| Some(znode.stat().ephemeral_owner) == self.session_of(guest.id));
+        let is_frozen = cluster.clients().any(|client| client.id == guest.id && client.paused);
         // A recipe's own calls mean nothing to the visitor.
         let report = self.call_report(guest).filter(|_| recipes.is_empty());
         let states = [
@@ -224,12 +224,12 @@ impl Model {
             .map(|(_, key)| words.get(key));
         let input = self.sim().application_input(guest.id).unwrap_or("\u{2013}");
         // A server keeps its settings whatever happens to its connection.
-        let has_settings = !guest.is_gone && recipes.iter().any(|it| it.kind == RecipeKind::Reader);
-        let state = state.map(|it| {
+        let has_settings = !guest.is_gone && recipes.iter().any(|recipe| recipe.kind == RecipeKind::Reader);
+        let state = state.map(|state| {
             if has_settings {
-                format!("{input}, {it}")
+                format!("{input}, {state}")
             } else {
-                it
+                state
             }
         });
         let doing = state
@@ -258,9 +258,9 @@ impl Model {
             "stage-client"
         };
         let names = args![client = guest.id, node = guest.home];
-        let refusal = report.filter(|it| matches!(it.outcome, Outcome::Refused(_)));
+        let refusal = report.filter(|report| matches!(report.outcome, Outcome::Refused(_)));
         let notified = self.notification(guest.id);
-        let notified = notified.map(|it| (News::Notified, self.notification_text(it)));
+        let notified = notified.map(|event| (News::Notified, self.notification_text(event)));
         Card {
             title: words.with(title, &names),
             doing,
@@ -270,7 +270,7 @@ impl Model {
             is_frozen,
             is_master,
             token: held(RecipeKind::Lock).map(|token| token.0),
-            news: notified.or(refusal.map(|it| (News::Rejected, it.detail))),
+            news: notified.or(refusal.map(|report| (News::Rejected, report.detail))),
         }
     }
 
@@ -281,9 +281,9 @@ impl Model {
             .interventions()
             .iter()
             .rev()
-            .map(|it| &it.intervention);
-        let mut since = done.take_while(|it| **it != SimAction::PauseClient(id));
-        since.any(|it| matches!(it, SimAction::Store { client, .. } if *client == id))
+            .map(|action| &action.intervention);
+        let mut since = done.take_while(|action| **action != SimAction::PauseClient(id));
+        since.any(|action| matches!(action, SimAction::Store { client, .. } if *client == id))
     }
 
     /// What a client's recipes are doing. Being registered is the least interesting.
@@ -291,8 +291,8 @@ impl Model {
         let is_running = self.scene().is_some();
         let active = recipes
             .iter()
-            .filter(|it| is_running || it.status != RecipeStatus::Idle);
-        let recipe = active.min_by_key(|it| it.kind == RecipeKind::Member)?;
+            .filter(|recipe| is_running || recipe.status != RecipeStatus::Idle);
+        let recipe = active.min_by_key(|recipe| recipe.kind == RecipeKind::Member)?;
         let key = match (recipe.kind, recipe.status) {
             (RecipeKind::Reader, _) => "card-uses",
             (RecipeKind::Producer, _) => "card-adds",
@@ -309,7 +309,7 @@ impl Model {
         let group = recipe
             .group
             .iter()
-            .map(|it| stored_name(&String::from_utf8_lossy(&it.data)));
+            .map(|member| stored_name(&String::from_utf8_lossy(&member.data)));
         let mut group = Vec::from_iter(group);
         group.sort_unstable();
         let who = group
@@ -339,12 +339,12 @@ impl Model {
         let words = &self.words;
         let storage = |(lock, store): (&str, Option<&Store>)| {
             let value = store
-                .and_then(|it| it.value.as_ref())
+                .and_then(|store| store.value.as_ref())
                 .map(|(client, value)| {
                     let names = args![value, client];
                     words.with("store-value", &names)
                 });
-            let highest = store.map_or(0, |it| it.greatest().0);
+            let highest = store.map_or(0, |store| store.greatest().0);
             let fence = if highest > 0 {
                 "card-fence"
             } else {

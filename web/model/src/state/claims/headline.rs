@@ -38,7 +38,7 @@ impl Model {
         let cluster = self.cluster();
         let newest = || Some(cluster.member(self.leader()?)?.term);
         let member = cluster.member(id);
-        member.is_some_and(|it| it.role == Role::Leader && Some(it.term) < newest())
+        member.is_some_and(|member| member.role == Role::Leader && Some(member.term) < newest())
     }
 
     /// Whether a run with PreVote shows it, as only lessons and all panels do.
@@ -50,7 +50,7 @@ impl Model {
     pub fn role_key(&self, id: NodeId) -> &'static str {
         let live = self.live.as_ref().filter(|live| live.shown);
         let configured = live.and_then(|live| live.cluster.get(id));
-        match self.cluster().member(id).map(|it| it.role) {
+        match self.cluster().member(id).map(|member| member.role) {
             None if self.cluster().is_unknown(id) => "role-unknown",
             None if live.is_some() => "live-silent",
             None => "role-down",
@@ -170,7 +170,7 @@ mod tests {
     fn outcomes(model: &mut Model) -> Vec<(String, Outcome)> {
         (0..300).for_each(|_| model.frame(100.0));
         let guests = model.guests().into_iter();
-        guests.filter_map(|it| model.last_call(it.id)).collect()
+        guests.filter_map(|guest| model.last_call(guest.id)).collect()
     }
 
     #[test]
@@ -291,7 +291,7 @@ mod tests {
             (0..2_000).for_each(|_| model.frame(16.0));
             let leader = model.leader().filter(|_| model.old_leader().is_some());
             let write = model.newest_write(leader.as_slice());
-            let write = write.map(|it| (it.value, it.count, it.is_committed));
+            let write = write.map(|write| (write.value, write.count, write.is_committed));
             assert_eq!(write, Some(("crab".to_owned(), 3, true)), "{seed}");
         }
     }

@@ -50,7 +50,7 @@ impl Model {
             && self
                 .cluster()
                 .member(id)
-                .is_some_and(|it| it.role == Role::Leader)
+                .is_some_and(|member| member.role == Role::Leader)
             && !self.cluster().is_paused(id)
             && !self.reaches_majority(id)
     }

@@ -72,7 +72,7 @@ fn of_raft(model: &Model, from: End, message: &Raft) -> Option<(String, Option<T
         Raft::Append { entries, .. } => {
             let mut writes = entries
                 .iter()
-                .filter_map(|it| Some((of_entry(model, it)?, it.id.term)));
+                .filter_map(|entry| Some((of_entry(model, entry)?, entry.id.term)));
             let (first, term) = writes.next()?;
             let text = match writes.count() {
                 0 => first,

@@ -64,7 +64,7 @@ impl Column {
             if index - next > unfolded {
                 columns.push(column(next, index - 1, false));
             } else {
-                columns.extend((next..index).map(|it| column(it, it, false)));
+                columns.extend((next..index).map(|single| column(single, single, false)));
             }
             columns.extend((index <= last).then(|| column(index, index, true)));
             next = index + 1;
@@ -112,15 +112,15 @@ impl Model {
         let discarded = |node: NodeId| {
             let all = self.logs.discarded.iter();
             let is_write = |entry| command::is_write(&command::label(entry));
-            let own = all.filter(move |it| it.node == node && is_write(&it.entry));
-            own.take(2).map(|it| &it.entry)
+            let own = all.filter(move |lost| lost.node == node && is_write(&lost.entry));
+            own.take(2).map(|lost| &lost.entry)
         };
         let extra = members.iter().map(|id| discarded(*id).count()).max();
         let extra = extra.unwrap_or(0);
         let lost = members.iter().flat_map(|id| discarded(*id));
-        let [names, labelled] = [NAMES, LABELLED].map(|it| it[usize::from(is_roomy)]);
+        let [names, labelled] = [NAMES, LABELLED].map(|sizes| sizes[usize::from(is_roomy)]);
         let taken = names + extra * labelled + usize::from(has_captions) * CAPTION;
-        let lost = lost.map(|it| it.id.index.0).min();
+        let lost = lost.map(|entry| entry.id.index.0).min();
         let columns = self.columns(lost, width.saturating_sub(taken), labelled);
         let mut rows = Vec::new();
         for island in &islands {
@@ -129,8 +129,8 @@ impl Model {
             for &node in island {
                 // A fold looks like the last of its entries that the node has.
                 let end = self.log_ends(node).0;
-                let shown = |it: &Column| Index(end.0.clamp(it.first, it.last));
-                let mut cells = Vec::from_iter(columns.iter().map(|it| self.cell(node, shown(it))));
+                let shown = |column: &Column| Index(end.0.clamp(column.first, column.last));
+                let mut cells = Vec::from_iter(columns.iter().map(|column| self.cell(node, shown(column))));
                 cells.extend(discarded(node).map(|entry| cell_of(entry, EntryStatus::Discarded)));
                 cells.resize(columns.len() + extra, Cell::Empty);
                 rows.push(LogRow {
@@ -139,7 +139,7 @@ impl Model {
                     edge: columns
                         .iter()
                         .map(shown)
-                        .rposition(|it| it <= end && self.knows_committed(node, it)),
+                        .rposition(|index| index <= end && self.knows_committed(node, index)),
                     caption: caption.take(),
                 });
             }
@@ -175,10 +175,10 @@ impl Model {
         };
         let conflict = tail.clone().find(differs);
         // Where the logs part, or parted until a node discarded its entries.
-        let fork = conflict.or(lost.filter(|it| *it <= last));
+        let fork = conflict.or(lost.filter(|index| *index <= last));
         let mut listed = tail
             .rev()
-            .filter(|index| Some(*index) != fork && entries(*index).any(|it| self.is_listed(it)));
+            .filter(|index| Some(*index) != fork && entries(*index).any(|entry| self.is_listed(entry)));
         let wanted = listed.next().into_iter().chain(fork).chain(listed);
         let mut wanted = Vec::from_iter(wanted.take((room / labelled).max(2)));
         let width = |column: &Column| {

@@ -44,14 +44,14 @@ impl Model {
             self.ui.heartbeats_hidden && is_heartbeat(&flight.body)
                 || is_tallied && !is_selected && speech::is_about_votes(flight)
         };
-        let shown = cluster.packets().filter(|it| !is_hidden(it));
-        let mut flights: Vec<_> = shown.filter_map(|it| Some((it, way(it)?))).collect();
+        let shown = cluster.packets().filter(|packet| !is_hidden(packet));
+        let mut flights: Vec<_> = shown.filter_map(|packet| Some((packet, way(packet)?))).collect();
         if flights.is_empty() {
             return Vec::new();
         }
         // Labels get their room first.
         flights.sort_by_key(|(flight, _)| is_heartbeat(&flight.body));
-        let bundle = |it: &Packet| (it.from, it.to, shape::of(&it.body).class);
+        let bundle = |packet: &Packet| (packet.from, packet.to, shape::of(&packet.body).class);
         let mut bundles: LiteMap<_, usize> = LiteMap::new();
         let is_crowded = flights.len() > DRAWN;
         for (flight, _) in flights.iter().filter(|_| is_crowded) {
@@ -120,7 +120,7 @@ impl Model {
         let seated = self.seating(&layout).seated;
         Box::new(move |flight| {
             let thread = |client, node| {
-                let (_, seat, has_card) = seated.iter().find(|(it, ..)| it.id == client)?;
+                let (_, seat, has_card) = seated.iter().find(|(guest, ..)| guest.id == client)?;
                 Some(layout.thread(*seat, *has_card, node))
             };
             match (flight.from, flight.to) {
@@ -143,7 +143,7 @@ impl Model {
             let ((End::Client(id), _) | (_, End::Client(id))) = (flight.from, flight.to) else {
                 return None;
             };
-            let card = layout.cards[guests.iter().position(|it| it.id == id)?];
+            let card = layout.cards[guests.iter().position(|guest| guest.id == id)?];
             let is_watch = matches!(flight.body, PacketBody::Watch { .. });
             let [znode, .., card] = layout.thread(&self.znode_of(flight)?, card, is_watch);
             Some(if flight.from == End::Client(id) {

@@ -35,7 +35,7 @@ impl Model {
     /// Whether the lesson about sessions and watches is under way. Elsewhere, colours are enough.
     pub fn shows_threads(&self) -> bool {
         let lesson = self.course.lesson.as_ref();
-        lesson.is_some_and(|it| it.lesson.name == "zookeeper")
+        lesson.is_some_and(|progress| progress.lesson.name == "zookeeper")
     }
 
     pub fn threads(&self, layout: &TreeLayout, guests: &[Guest]) -> Vec<Thread> {
@@ -60,7 +60,7 @@ impl Model {
         if let Some((tree, session)) = self.newest_tree().zip(self.session_of(id)) {
             let owned = tree
                 .ephemerals(session)
-                .filter(|it| is_drawn(it))
+                .filter(|path| is_drawn(path))
                 .take(THREADS);
             ties.extend(owned.map(|path| (Tie::Owns, path)));
         }
@@ -69,9 +69,9 @@ impl Model {
             let mut sessions = self
                 .newest_node()
                 .into_iter()
-                .flat_map(|it| cluster.sessions(it));
+                .flat_map(|node| cluster.sessions(node));
             if owner.0 != 0
-                && sessions.all(|it| it.id != owner)
+                && sessions.all(|session| session.id != owner)
                 && self.client_of(owner) == Some(id)
             {
                 ties.push((Tie::Snapped, znode.path()));
@@ -79,22 +79,22 @@ impl Model {
         }
         // A watch lives in a connection, whatever a dead or frozen client remembers.
         let is_connected =
-            cluster.clients().any(|it| it.id == id && it.attached) && !self.session_left(id).1;
+            cluster.clients().any(|client| client.id == id && client.attached) && !self.session_left(id).1;
         // A reader of settings or of a group has a persistent watch, as has a consumer that waits.
-        let readers = cluster.recipes(id).into_iter().filter(|it| {
+        let readers = cluster.recipes(id).into_iter().filter(|recipe| {
             matches!(
-                (it.kind, it.status),
+                (recipe.kind, recipe.status),
                 (RecipeKind::Reader | RecipeKind::Group, _)
                     | (RecipeKind::Consumer, RecipeStatus::Waiting)
             )
         });
         let watches = cluster
             .watches(id)
-            .map(|it| it.0)
-            .chain(readers.map(|it| it.path));
+            .map(|watch| watch.0)
+            .chain(readers.map(|reader| reader.path));
         for path in watches.filter(|_| is_connected).take(THREADS) {
-            let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
-            let rings = incoming.any(|it| match &it.body {
+            let mut incoming = cluster.packets().filter(|packet| packet.to == End::Client(id));
+            let rings = incoming.any(|packet| match &packet.body {
                 PacketBody::Watch { event, .. } => {
                     event.path == path
                         || queue_of_new_entry(event).or(group_of_member(event)) == Some(path)

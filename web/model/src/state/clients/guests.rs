@@ -101,7 +101,7 @@ impl Model {
         let named = guests.iter().filter(|guest| guest.id.0 < WORKLOAD);
         let last_call = |id| self.cluster().calls(id).last().map(|call| call.invoked);
         let ranks: Vec<_> = named
-            .map(|it| (layout.shore(it.home), (last_call(it.id), it.id)))
+            .map(|guest| (layout.shore(guest.home), (last_call(guest.id), guest.id)))
             .collect();
         let deserves_card = |id| {
             let (shore, rank) = ranks.iter().find(|(_, rank)| rank.1 == id)?;
@@ -109,7 +109,7 @@ impl Model {
                 *shore,
                 ranks
                     .iter()
-                    .filter(|it| it.0 == *shore && it.1 > *rank)
+                    .filter(|other| other.0 == *shore && other.1 > *rank)
                     .count(),
             )
         };
@@ -142,8 +142,8 @@ impl Model {
         }
         let cluster = self.cluster();
         let is_own = |request: &Request| !matches!(request, Request::Ping | Request::Connect(_));
-        let sent = cluster.calls(id).filter(|it| is_own(&it.request)).last();
-        let is_pending = cluster.clients().any(|it| it.id == id && 0 < it.pending);
+        let sent = cluster.calls(id).filter(|call| is_own(&call.request)).last();
+        let is_pending = cluster.clients().any(|client| client.id == id && 0 < client.pending);
         // A client without a connection holds its calls back, so they are not in its history yet.
         if is_pending && sent.is_none_or(|call| call.end.is_some()) {
             let mut done = self.run.interventions().iter().rev();
@@ -171,7 +171,7 @@ impl Model {
     pub fn session_of(&self, id: ClientId) -> Option<SessionId> {
         let view = self.cluster().clients().find(|client| client.id == id);
         let last = || self.attachments().find(|(client, _)| *client == id);
-        let session = view.map(|it| it.session).or_else(|| Some(last()?.1));
+        let session = view.map(|view| view.session).or_else(|| Some(last()?.1));
         session.filter(|session| session.0 != 0)
     }
 
@@ -181,7 +181,7 @@ impl Model {
         let Some((session, leader)) = self.session_of(id).zip(self.leader()) else {
             return (None, false);
         };
-        let Some(found) = cluster.sessions(leader).find(|it| it.id == session) else {
+        let Some(found) = cluster.sessions(leader).find(|other| other.id == session) else {
             // A new leader may not have applied the session's beginning yet.
             let applied = |id| cluster.member(id).map(|member| member.applied);
             return (

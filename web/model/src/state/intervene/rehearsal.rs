@@ -56,5 +56,5 @@ pub(crate) fn rehearse(
 }
 
 fn leads(sim: &Sim, id: NodeId) -> bool {
-    sim.node(id).is_some_and(|it| it.role() == Role::Leader)
+    sim.node(id).is_some_and(|node| node.role() == Role::Leader)
 }

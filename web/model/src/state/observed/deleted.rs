@@ -37,7 +37,7 @@ impl Model {
     }
 
     pub(crate) fn deleted_znodes(&self) -> Vec<Znode<'_>> {
-        let has_moved_on = |it: &LessonProgress| it.phase() == Phase::Ready;
+        let has_moved_on = |progress: &LessonProgress| progress.phase() == Phase::Ready;
         let node = most_applied(self.sim());
         let Some((before, node)) = self.earlier.tree.as_ref().zip(node) else {
             return Vec::new();
@@ -52,7 +52,7 @@ impl Model {
         };
         // A scene deletes znodes all the time, so it keeps only those that a fault has just cost.
         let last = self.run.interventions().last();
-        let is_recent = last.is_some_and(|it| self.sim().now().since(it.time) < SHOWN_IN_SCENES);
+        let is_recent = last.is_some_and(|event| self.sim().now().since(event.time) < SHOWN_IN_SCENES);
         let is_shown = |znode: &Znode<'_>| {
             let owner = znode.stat().ephemeral_owner;
             let has_expired = owner.0 != 0 && node.machine().session(owner).is_none();
@@ -61,7 +61,7 @@ impl Model {
         before
             .iter()
             .take(COMPARED)
-            .filter(|it| is_drawn(it.path()))
+            .filter(|znode| is_drawn(znode.path()))
             .filter(is_deleted)
             .filter(is_shown)
             .collect()

@@ -130,7 +130,7 @@ impl Model {
         let flights = cluster
             .packets()
             .filter(is_shown)
-            .filter(|it| it.arrives != Time::NEVER);
+            .filter(|packet| packet.arrives != Time::NEVER);
         let seen = flights.filter_map(of_flight).min();
         if self.shows_tree() || self.course.attempt.is_some() {
             // No election timers are in sight here, or they take minutes.
@@ -238,7 +238,7 @@ mod tests {
         let ties = all
             .iter()
             .flatten()
-            .filter(|it| it.contains("random timeouts"));
+            .filter(|text| text.contains("random timeouts"));
         assert!(alone >= 150 && ties.count() > 0, "{alone}");
     }
 }

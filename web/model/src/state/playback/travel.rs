@@ -278,9 +278,9 @@ impl Model {
 
     fn watches_fired(&self) -> usize {
         let newest = self.run.journal().iter().rev().take(WATCH_EVENTS);
-        let events = newest.filter_map(|it| client_event(&it.what));
+        let events = newest.filter_map(|event| client_event(&event.what));
         events
-            .filter(|it| matches!(it.1, ClientEvent::Watch(_)))
+            .filter(|event| matches!(event.1, ClientEvent::Watch(_)))
             .count()
     }
 }

@@ -54,7 +54,7 @@ impl Run {
         let checkpoint = branch
             .checkpoints
             .iter()
-            .rfind(|it| it.event < trace.event)?;
+            .rfind(|checkpoint| checkpoint.event < trace.event)?;
         let (mut sim, mut done) = ((*checkpoint.sim).clone(), checkpoint.done);
         while sim.events() <= trace.event {
             if !step(&mut sim, &branch.interventions, &mut done) {
@@ -62,7 +62,7 @@ impl Run {
             }
             let mut events = sim.take_events().into_iter();
             let found =
-                events.find_map(|event| Some(ended(&event)?.0).filter(|it| it.id == trace.flight));
+                events.find_map(|event| Some(ended(&event)?.0).filter(|packet| packet.id == trace.flight));
             if found.is_some() {
                 return found;
             }

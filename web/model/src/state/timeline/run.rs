@@ -517,9 +517,9 @@ impl Run {
         if branch.journal.len() > JOURNAL {
             // Only the journal knows whose session is whose once a client has been killed.
             let oldest = branch.journal[..JOURNAL / 4].iter().rev();
-            let attached = oldest.filter(|it| {
+            let attached = oldest.filter(|event| {
                 matches!(
-                    client_event(&it.what),
+                    client_event(&event.what),
                     Some((_, ClientEvent::Attached { .. }))
                 )
             });

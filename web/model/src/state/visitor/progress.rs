@@ -17,14 +17,14 @@ fn pass(model: &mut Model, seconds: u64) {
 
 fn children(model: &Model, path: &str) -> Vec<String> {
     let children = model.newest_tree().unwrap().children(path);
-    children.map(|it| it.path().to_owned()).collect()
+    children.map(|child| child.path().to_owned()).collect()
 }
 
 fn makes_progress(model: &mut Model, scene: &str) -> bool {
     pass(model, 10);
     let guests = model.tree_layout().1.into_iter();
-    let doings = Vec::from_iter(guests.map(|it| model.card(it).doing));
-    let count = |doing: &str| doings.iter().filter(|it| *it == doing).count();
+    let doings = Vec::from_iter(guests.map(|guest| model.card(guest).doing));
+    let count = |doing: &str| doings.iter().filter(|other| *other == doing).count();
     match scene {
         "queue" => {
             model.run_script_line("c kill");
@@ -49,8 +49,8 @@ fn makes_progress(model: &mut Model, scene: &str) -> bool {
             let since = model.events();
             pass(model, 12);
             let writers =
-                model.run.journal_after(since).iter().filter_map(|it| {
-                    match client_event(&it.what)? {
+                model.run.journal_after(since).iter().filter_map(|event| {
+                    match client_event(&event.what)? {
                         (client, ClientEvent::Stored { refused: None, .. }) => Some(client),
                         _ => None,
                     }

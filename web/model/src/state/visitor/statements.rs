@@ -23,7 +23,7 @@ pub(super) fn picture(model: &Model) -> Vec<String> {
         model
             .parcels()
             .iter()
-            .map(|it| format!("message {}", it.text)),
+            .map(|parcel| format!("message {}", parcel.text)),
     );
     let speech = model.speech().into_iter();
     facts.extend(speech.map(|speech| format!("message {}", speech.text)));
@@ -35,7 +35,7 @@ pub(super) fn picture(model: &Model) -> Vec<String> {
     {
         for (place, cell) in row.cells.iter().enumerate() {
             facts.push(match cell {
-                Cell::Entry(..) if table.columns.get(place).is_some_and(|it| !it.is_labelled) => {
+                Cell::Entry(..) if table.columns.get(place).is_some_and(|column| !column.is_labelled) => {
                     continue;
                 }
                 Cell::Entry(_, label, status) => {
@@ -57,16 +57,16 @@ pub(super) fn picture(model: &Model) -> Vec<String> {
             vec![
                 Some(card.doing),
                 Some(card.session),
-                card.news.map(|it| it.1),
+                card.news.map(|news| news.1),
                 token,
             ]
         } else {
             let report = model.call_report(*guest).into_iter();
             report
-                .flat_map(|it| [Some(it.verdict), Some(it.detail)])
+                .flat_map(|report| [Some(report.verdict), Some(report.detail)])
                 .collect()
         };
-        facts.extend(shown.into_iter().flatten().map(|it| format!("{name} {it}")));
+        facts.extend(shown.into_iter().flatten().map(|text| format!("{name} {text}")));
     }
     for it in model.threads(&layout, &guests) {
         facts.push(format!(
@@ -76,14 +76,14 @@ pub(super) fn picture(model: &Model) -> Vec<String> {
             model.znode_name(&it.path)
         ));
     }
-    let deleted = model.deleted_znodes().into_iter().map(|it| it.path());
-    let drawn = deleted.filter(|path| layout.boxes.iter().any(|it| it.path == *path));
+    let deleted = model.deleted_znodes().into_iter().map(|znode| znode.path());
+    let drawn = deleted.filter(|path| layout.boxes.iter().any(|placed| placed.path == *path));
     facts.extend(drawn.map(|path| format!("deleted {}", model.znode_name(path))));
     for storage in model.storages() {
         let shown = [storage.value, storage.fence]
             .into_iter()
-            .chain(storage.write.map(|it| it.1));
-        facts.extend(shown.map(|it| format!("storage {it}")));
+            .chain(storage.write.map(|write| write.1));
+        facts.extend(shown.map(|text| format!("storage {text}")));
     }
     facts
 }
@@ -112,7 +112,7 @@ pub(super) fn is_true(model: &Model, statement: &str, since: u64) -> bool {
             )
         });
     if let Some(fact) = filled.strip_prefix("shows ") {
-        return picture(model).iter().any(|it| it.starts_with(fact));
+        return picture(model).iter().any(|shown| shown.starts_with(fact));
     }
     let mut condition = Progress::new([filled.as_str()]).unwrap();
     model
@@ -162,10 +162,10 @@ fn every_screen_states_what_is_so_and_shows_it() {
                     findings.add(&model, &format!("{key}: {statement}"), &seen);
                 }
             }
-            let moment = |it: &Model| {
+            let moment = |model: &Model| {
                 (
-                    it.digest(),
-                    progress(it).text(&it.words, &progress(it).text_key()),
+                    model.digest(),
+                    progress(model).text(&model.words, &progress(model).text_key()),
                 )
             };
             if moment(&linked(&model)) != moment(&model) {

@@ -38,7 +38,7 @@ impl<'a> Truth<'a> {
         let (model, planted) = (self.model, self.sim.settings().planted);
         let lesson = model.course.lesson.as_ref();
         let is_classic = model.run.lesson.is_none() && planted == Some(Flaw::NoPreVote);
-        let is_plain_raft = is_classic || lesson.is_some_and(|it| it.lesson.name == "roles");
+        let is_plain_raft = is_classic || lesson.is_some_and(|progress| progress.lesson.name == "roles");
         self.check(
             is_plain_raft || model.planted() == planted,
             "a planted bug is concealed",
@@ -79,7 +79,7 @@ impl<'a> Truth<'a> {
             && self
                 .sim
                 .node(id)
-                .is_some_and(|it| it.is_voter() && !it.is_halted())
+                .is_some_and(|node| node.is_voter() && !node.is_halted())
     }
 
     /// How many voters exchange messages with a node, itself included.
@@ -103,13 +103,13 @@ impl<'a> Truth<'a> {
     /// By Leader Completeness, the most up-to-date log has every committed entry.
     pub(super) fn is_committed(&self, id: LogId) -> bool {
         let best = self.logs().max_by_key(View::last).unwrap();
-        id.index <= self.sim.committed() && best.entry(id.index).is_none_or(|it| it.id == id)
+        id.index <= self.sim.committed() && best.entry(id.index).is_none_or(|entry| entry.id == id)
     }
 
     pub(super) fn copies(&self, id: LogId) -> u64 {
         let has = |log: &View<'_>| {
             log.entry(id.index)
-                .map_or(self.is_committed(id), |it| it.id == id)
+                .map_or(self.is_committed(id), |entry| entry.id == id)
         };
         let is_stored = |log: &View<'_>| log.durable() >= id.index;
         self.logs().filter(is_stored).filter(has).count() as u64
@@ -173,7 +173,7 @@ impl<'a> Truth<'a> {
                 self.check(is_within, "an entry has another index", cell);
             }
         }
-        let end = self.sim.node(row.node).map(|it| it.last().index.0);
+        let end = self.sim.node(row.node).map(|node| node.last().index.0);
         self.check(end < Some(next), "the log ends early", columns);
         let marked = row.edge.map(|place| match row.cells[place] {
             Cell::Entry(id, ..) => id.index,
@@ -188,14 +188,14 @@ impl<'a> Truth<'a> {
 
     fn check_row(&mut self, row: &LogRow) {
         let node = self.sim.node(row.node);
-        let znode = node.and_then(|it| it.machine().tree().get("/otter"));
-        let held = znode.and_then(|it| Some(String::from_utf8_lossy(it.data()?).into_owned()));
+        let znode = node.and_then(|node| node.machine().tree().get("/otter"));
+        let held = znode.and_then(|znode| Some(String::from_utf8_lossy(znode.data()?).into_owned()));
         self.check(
             self.model.held_by(row.node) == held,
             "an otter holds another value",
             &held,
         );
-        let changed = znode.map_or(Index(0), |it| it.stat().mzxid);
+        let changed = znode.map_or(Index(0), |znode| znode.stat().mzxid);
         for cell in &row.cells {
             let Cell::Entry(id, label, status) = cell else {
                 continue;
@@ -203,10 +203,10 @@ impl<'a> Truth<'a> {
             let entry = self
                 .revived
                 .node(row.node)
-                .and_then(|it| it.entry(id.index).cloned());
-            let entry = entry.filter(|it| it.id == *id);
+                .and_then(|node| node.entry(id.index).cloned());
+            let entry = entry.filter(|entry| entry.id == *id);
             let value = label.split_once("/otter ").map(|(_, value)| value);
-            let is_there = entry.is_some_and(|it| value.is_none_or(|value| carries(&it, value)));
+            let is_there = entry.is_some_and(|entry| value.is_none_or(|value| carries(&entry, value)));
             self.check(
                 is_there != (*status == EntryStatus::Discarded),
                 "a log has another entry",
@@ -217,7 +217,7 @@ impl<'a> Truth<'a> {
                     self.check(self.is_committed(*id), "an entry is not committed", cell);
                 }
                 EntryStatus::Open | EntryStatus::Unsynced => {
-                    let is_open = node.is_none_or(|it| it.commit() < id.index);
+                    let is_open = node.is_none_or(|node| node.commit() < id.index);
                     self.check(is_open, "an entry is committed", cell);
                 }
                 EntryStatus::Discarded => continue,
@@ -225,7 +225,7 @@ impl<'a> Truth<'a> {
             // The otter holds the value of the last applied write that took effect.
             if value.is_some()
                 && id.index >= changed
-                && node.is_some_and(|it| it.applied() >= id.index)
+                && node.is_some_and(|node| node.applied() >= id.index)
             {
                 let is_true = (*status == EntryStatus::Failed) == (id.index > changed);
                 self.check(is_true, "a log contradicts its otter", (cell, &held));
@@ -249,7 +249,7 @@ impl<'a> Truth<'a> {
             let Some(value) = report
                 .call
                 .strip_prefix("set ")
-                .filter(|it| !it.contains('/'))
+                .filter(|value| !value.contains('/'))
             else {
                 continue;
             };
@@ -257,9 +257,9 @@ impl<'a> Truth<'a> {
             let call = self
                 .sim
                 .history(guest.id)
-                .filter(|it| value_of(it) == Some(value))
+                .filter(|call| value_of(call) == Some(value))
                 .last();
-            let is_true = match (&report.outcome, call.and_then(|it| it.end.as_ref())) {
+            let is_true = match (&report.outcome, call.and_then(|call| call.end.as_ref())) {
                 (Outcome::Accepted, Some(CallEnd::Returned { reply, .. })) => reply.result.is_ok(),
                 (Outcome::Refused(_), Some(CallEnd::Returned { reply, .. })) => {
                     reply.result.is_err()
@@ -287,13 +287,13 @@ impl<'a> Truth<'a> {
             }
             if let Some(count) = numbers(&report.detail).first() {
                 // A log can have the value twice, and then the reply tells which entry counts.
-                let entry = match call.and_then(|it| it.end.as_ref()) {
+                let entry = match call.and_then(|call| call.end.as_ref()) {
                     Some(CallEnd::Returned { zxid, .. }) if report.outcome == Outcome::Accepted => {
-                        self.revived.node(guest.home).and_then(|it| it.entry(*zxid))
+                        self.revived.node(guest.home).and_then(|node| node.entry(*zxid))
                     }
                     _ => self.entry_with(guest.home, value),
                 };
-                let copies = entry.map(|it| self.copies(it.id));
+                let copies = entry.map(|entry| self.copies(entry.id));
                 self.check(copies == Some(*count), "a card miscounts the copies", shown);
             }
         }
@@ -309,14 +309,14 @@ impl<'a> Truth<'a> {
             return;
         };
         let (layout, guests) = model.tree_layout();
-        let client = |id| sim.clients().find(|it| it.id == id);
+        let client = |id| sim.clients().find(|client| client.id == id);
         for guest in &guests {
             let (card, view) = (model.card(*guest), client(guest.id));
             let shown = (&card.title, &card.doing, &card.session);
             let has = |wanted| {
                 let mut all = sim.statuses(guest.id);
-                all.any(|(kind, _, it)| {
-                    kind == wanted && matches!(it, RecipeStatus::Holding { .. })
+                all.any(|(kind, _, status)| {
+                    kind == wanted && matches!(status, RecipeStatus::Holding { .. })
                 })
             };
             self.check(
@@ -331,12 +331,12 @@ impl<'a> Truth<'a> {
             );
             self.check(
                 card.is_master
-                    || !(has(RecipeKind::Election) && view.is_some_and(|it| it.attached)),
+                    || !(has(RecipeKind::Election) && view.is_some_and(|view| view.attached)),
                 "a master is unmarked",
                 shown,
             );
-            let lives = view.is_some_and(|it| {
-                node.machine().session(it.session).is_some() || node.applied().0 < it.session.0
+            let lives = view.is_some_and(|view| {
+                node.machine().session(view.session).is_some() || node.applied().0 < view.session.0
             });
             self.check(
                 !(card.has_expired && lives),
@@ -349,18 +349,18 @@ impl<'a> Truth<'a> {
                 .machine()
                 .tree()
                 .get(&thread.path)
-                .map(|it| it.stat().ephemeral_owner);
+                .map(|znode| znode.stat().ephemeral_owner);
             let is_true = match thread.tie {
-                Tie::Owns => client(thread.client).is_none_or(|it| Some(it.session) == owner),
+                Tie::Owns => client(thread.client).is_none_or(|client| Some(client.session) == owner),
                 Tie::Snapped => owner.is_none(),
                 Tie::Watches | Tie::Rings => {
                     client(thread.client).is_some()
-                        && (sim.watches(thread.client).any(|it| it.0 == thread.path)
-                            || sim.statuses(thread.client).any(|it| {
+                        && (sim.watches(thread.client).any(|watch| watch.0 == thread.path)
+                            || sim.statuses(thread.client).any(|status| {
                                 matches!(
-                                    it.0,
+                                    status.0,
                                     RecipeKind::Reader | RecipeKind::Group | RecipeKind::Consumer
-                                ) && it.1 == thread.path
+                                ) && status.1 == thread.path
                             }))
                 }
                 // The simulator keeps no notifications. The lessons' statements cover them.
@@ -375,7 +375,7 @@ fn carries(entry: &Entry, value: &str) -> bool {
     let Payload::Command(bytes) = &entry.payload else {
         return false;
     };
-    bytes.windows(value.len()).any(|it| it == value.as_bytes())
+    bytes.windows(value.len()).any(|window| window == value.as_bytes())
 }
 
 fn value_of(call: &Call) -> Option<&str> {

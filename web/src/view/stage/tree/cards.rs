@@ -30,7 +30,7 @@ pub(super) fn cards(
     let clients = seated.map(|(guest, spot)| client(handle, model, layout, *guest, *spot));
     let storages = model.storages();
     let placed = storages.iter().zip(&layout.cards[guests.len()..]);
-    let storages = placed.map(|(it, spot)| storage(model, layout, it, *spot));
+    let storages = placed.map(|(store, spot)| storage(model, layout, store, *spot));
     html! { <><g>{ for storages }</g><g>{ for clients }</g></> }
 }
 

@@ -42,10 +42,10 @@ pub(super) fn mark(thread: &Thread) -> Html {
 pub(super) fn bells(model: &Model, layout: &TreeLayout, ties: &[Thread]) -> Html {
     let watches = || {
         ties.iter()
-            .filter(|it| matches!(it.tie, Tie::Watches | Tie::Rings))
+            .filter(|thread| matches!(thread.tie, Tie::Watches | Tie::Rings))
     };
     let bells = watches().map(|watch| {
-        let before = watches().filter(|it| it.way[0] == watch.way[0] && it.client < watch.client);
+        let before = watches().filter(|other| other.way[0] == watch.way[0] && other.client < watch.client);
         let step = if layout.is_tall { 20.0 } else { 26.0 };
         let spot = watch.way[0].plus(before.count() as f64 * step, 0.0);
         let names = args![client = watch.client, name = model.znode_name(&watch.path)];

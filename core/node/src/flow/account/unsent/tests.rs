@@ -107,7 +107,7 @@ fn a_waiter_gets_the_room_that_a_reader_frees() {
 #[test]
 fn pipelines_use_only_half_of_the_allowance() {
     let mut unsent = unsent();
-    let mut depth = |id| (0..).find(|it| !may_build(&mut unsent, id, MIB, it * MIB));
+    let mut depth = |id| (0..).find(|count| !may_build(&mut unsent, id, MIB, count * MIB));
     assert_eq!([1, 2, 3].map(&mut depth), [Some(3), Some(1), Some(1)]);
     assert!(unsent.line.is_empty(), "each waits for its own client");
 }

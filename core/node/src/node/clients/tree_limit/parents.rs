@@ -93,7 +93,7 @@ impl Parents {
             .flatten()
             .flatten()
             .map(|(_, bytes)| bytes);
-        self.used = held.chain(self.left.values()).map(|it| cost(*it)).sum();
+        self.used = held.chain(self.left.values()).map(|size| cost(*size)).sum();
     }
 }
 
@@ -111,7 +111,7 @@ fn release(
 ) {
     let in_flight = held.split_off(held.len().saturating_sub(unanswered));
     let mut is_held = |(path, bytes): &(String, usize)| {
-        let Some((facts, _)) = tree.get(path).map(|it| it.open()) else {
+        let Some((facts, _)) = tree.get(path).map(|znode| znode.open()) else {
             return false;
         };
         let is_unused = facts.lifetime() == Lifetime::Container

@@ -34,7 +34,7 @@ fn snapshots_are_in_proportion_to_the_log_and_differ_between_members() {
             taken.dedup();
         }
     }
-    let [first, second, third] = taken.map(|it| it.len() as u64 - 1);
+    let [first, second, third] = taken.map(|part| part.len() as u64 - 1);
     assert!(first * TREE_BYTES <= 3 * 1_500 * 1_100, "{first}");
     assert!(first > second && second > third, "{first} {second} {third}");
 }
@@ -57,13 +57,13 @@ fn an_absent_member_needs_a_snapshot_only_if_that_is_smaller_than_the_log() {
         trio.delay_ms[FAR] = Some(0);
         trio.pass(3_000);
         assert_eq!(trio.snapshots_sent.len(), snapshots);
-        let [leader, far] = [LEADER, FAR].map(|it| &trio.nodes[it].replica.machine);
+        let [leader, far] = [LEADER, FAR].map(|index| &trio.nodes[index].replica.machine);
         assert!(leader.parts(1 << 20).eq(far.parts(1 << 20)));
     }
 }
 
 fn create_ephemerals(numbers: Range<u64>) -> Request {
-    let create = |it| Op::create(format!("/{it}"), None, CreateMode::Ephemeral);
+    let create = |number| Op::create(format!("/{number}"), None, CreateMode::Ephemeral);
     Request::Multi(numbers.map(create).collect())
 }
 
@@ -144,7 +144,7 @@ fn all_members_apply_a_lone_write_without_a_timer() {
         assert!(
             trio.nodes
                 .iter()
-                .all(|it| it.view().applied().0 == trio.last(LEADER))
+                .all(|node| node.view().applied().0 == trio.last(LEADER))
         );
     }
     assert_eq!(trio.replies, 50);
@@ -160,7 +160,7 @@ fn with_large_root() -> Trio {
 #[test]
 fn children_of_a_large_parent_are_applied_over_several_steps() {
     let mut trio = with_large_root();
-    (0..80).for_each(|it| trio.ask(create_ephemerals(it..it + 1)));
+    (0..80).for_each(|number| trio.ask(create_ephemerals(number..number + 1)));
     for _ in 0..50 {
         let before = ephemerals(&trio);
         trio.pass(1);

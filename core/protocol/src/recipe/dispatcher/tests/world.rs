@@ -79,10 +79,10 @@ impl World {
 
     /// Deletes the znodes whose paths are `wanted`, as an operator does.
     pub(super) fn delete(&mut self, wanted: impl Fn(&str) -> bool) {
-        let paths = self.znodes.keys().filter(|it| wanted(it));
+        let paths = self.znodes.keys().filter(|path| wanted(path));
         self.write(
             SessionId(0),
-            &Vec::from_iter(paths.map(|it| Op::delete(it, -1))),
+            &Vec::from_iter(paths.map(|path| Op::delete(path, -1))),
         );
         self.run();
     }
@@ -108,8 +108,8 @@ impl World {
     }
 
     pub(super) fn children(&self, parent: &str) -> Vec<&str> {
-        let paths = self.znodes.keys().filter(|it| path::parent(it) == parent);
-        paths.map(|it| path::name(it)).collect()
+        let paths = self.znodes.keys().filter(|child| path::parent(child) == parent);
+        paths.map(|path| path::name(path)).collect()
     }
 
     /// Runs until nothing is left to do. Requests go first, as resent ones do after a reconnect.
@@ -159,13 +159,13 @@ impl World {
             Request::Write(op) => self.write(session, core::slice::from_ref(op)),
             Request::Read(read) => self.read(read)?,
             Request::MultiRead(reads) => {
-                Response::Multi(reads.iter().map(|it| self.read(it)).collect())
+                Response::Multi(reads.iter().map(|read| self.read(read)).collect())
             }
             Request::List(list) => {
                 let mut names = self
                     .children(&list.path)
                     .into_iter()
-                    .filter(|it| **it > *list.after);
+                    .filter(|name| **name > *list.after);
                 let stat = Stat::default();
                 let listed = |name: &str| Listed {
                     name: name.into(),

@@ -67,7 +67,7 @@ impl FaultPhase<'_> {
             let before = survivor.configuration().clone();
             let has_changed = |sim: &Sim| {
                 sim.running()
-                    .any(|it| kept.contains(&it.id()) && *it.configuration() != before)
+                    .any(|view| kept.contains(&view.id()) && *view.configuration() != before)
             };
             return match self.join_until(&past, SILENCE.times(2), has_changed)? {
                 true => self.fail(GUARANTEE, "a minority changes the members".into()),

@@ -68,8 +68,8 @@ impl FaultPhase<'_> {
             let all = sim
                 .node(id)
                 .into_iter()
-                .flat_map(|it| it.machine().sessions());
-            let short = all.filter(|(_, it)| u64::from(it.timeout_ms) == TIMEOUT.as_ms());
+                .flat_map(|view| view.machine().sessions());
+            let short = all.filter(|(_, session)| u64::from(session.timeout_ms) == TIMEOUT.as_ms());
             short.map(|(id, _)| id).collect()
         };
         let earlier = sessions(self.sim);
@@ -92,14 +92,14 @@ impl FaultPhase<'_> {
             "all earlier sessions end",
             |sim| count(sim) == 0,
         )?;
-        let know = |sim: &Sim| sim.contenders[..WRITER].iter().all(|it| !it.is_orphan());
+        let know = |sim: &Sim| sim.contenders[..WRITER].iter().all(|contender| !contender.is_orphan());
         self.demand(
             GUARANTEE,
             SET_UP,
             "the clients learn that they have expired",
             know,
         )?;
-        let is_held = |sim: &Sim| sim.contenders.iter().any(|it| it.holds());
+        let is_held = |sim: &Sim| sim.contenders.iter().any(|contender| contender.holds());
         self.demand(GUARANTEE, SET_UP, "the lock is taken again", is_held)?;
         self.grow()
     }

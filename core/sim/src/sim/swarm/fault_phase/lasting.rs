@@ -101,8 +101,8 @@ impl FaultPhase<'_> {
             let mut members = self
                 .sim
                 .running()
-                .filter(|it| self.sim.is_counted_on(it.id()));
-            members.any(|it| it.machine().session(*id).is_none())
+                .filter(|view| self.sim.is_counted_on(view.id()));
+            members.any(|view| view.machine().session(*id).is_none())
         };
         if let Some(session) = dead.iter().find(|id| !has_ended(id)) {
             let text = format!(
@@ -119,7 +119,7 @@ impl FaultPhase<'_> {
             }
             _ => serves(view) && fault.disables(),
         };
-        if self.sim.running().any(|it| it.id() == victim && clings(it)) {
+        if self.sim.running().any(|view| view.id() == victim && clings(view)) {
             let text = format!(
                 "member {victim} still serves or follows a leader {} ms after its fault",
                 keep.as_ms()
@@ -191,7 +191,7 @@ impl FaultPhase<'_> {
                 Vec::new()
             }
         };
-        interventions.iter().for_each(|it| self.sim.intervene(it));
+        interventions.iter().for_each(|intervention| self.sim.intervene(intervention));
         Ok(sync)
     }
 
@@ -208,12 +208,12 @@ impl FaultPhase<'_> {
     fn delay_messages(&mut self, node: NodeId, others: &[NodeId]) -> Flow {
         let late = Span::from_ms(self.rng.between(200, 2_000));
         let confirmation = |sim: &Sim| {
-            let is_confirmation = |it: &&Packet| {
-                matches!(&it.body, PacketBody::Peer(message)
+            let is_confirmation = |packet: &&Packet| {
+                matches!(&packet.body, PacketBody::Peer(message)
                     if matches!(**message, PeerMessage::Renewed { .. }))
             };
-            let mut inbound = sim.packets().filter(|it| it.to == End::Node(node));
-            inbound.find(is_confirmation).map(|it| it.id)
+            let mut inbound = sim.packets().filter(|packet| packet.to == End::Node(node));
+            inbound.find(is_confirmation).map(|packet| packet.id)
         };
         // A confirmation is in flight for less than a tick.
         let until = self.sim.now() + Span(TIMEOUT.0 / 2);
@@ -254,7 +254,7 @@ impl FaultPhase<'_> {
                 return self.fail(Property::WrongClockNeverLeads, text);
             }
         }
-        let has_wrong_stamps = |it: View<'_>| DAY < it.stamp_ahead().times(2);
+        let has_wrong_stamps = |view: View<'_>| DAY < view.stamp_ahead().times(2);
         if self.sim.running().any(has_wrong_stamps) {
             let text = "the log has timestamps of the wrong clock".into();
             return self.fail(Property::WrongClockNeverLeads, text);
@@ -280,7 +280,7 @@ impl FaultPhase<'_> {
 
     /// Ends the workload's clients without closing their sessions, and returns those.
     pub(super) fn kill_workers(&mut self) -> Vec<SessionId> {
-        let workers = self.sim.clients().filter(|it| FIRST_WORKER <= it.id.0);
+        let workers = self.sim.clients().filter(|view| FIRST_WORKER <= view.id.0);
         let workers: Vec<_> = workers.collect();
         for worker in &workers {
             self.sim.intervene(&SimAction::KillClient(worker.id));
@@ -300,8 +300,8 @@ impl FaultPhase<'_> {
             if writes != last_write.0 {
                 last_write = (writes, now);
             }
-            let term = self.sim.leader_view().map(|it| it.term());
-            if term != reign.as_ref().map(|it| it.term) {
+            let term = self.sim.leader_view().map(|view| view.term());
+            if term != reign.as_ref().map(|reign| reign.term) {
                 let since = now;
                 reign = term.map(|term| Reign {
                     term,
@@ -309,7 +309,7 @@ impl FaultPhase<'_> {
                     writes,
                 });
             }
-            let has_lasted = |it: &Reign| it.since + keep <= now && it.writes + 2 <= writes;
+            let has_lasted = |reign: &Reign| reign.since + keep <= now && reign.writes + 2 <= writes;
             if reign.as_ref().is_some_and(has_lasted) && now.since(last_write.1) < keep {
                 break;
             }

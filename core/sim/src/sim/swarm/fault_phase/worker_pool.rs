@@ -48,7 +48,7 @@ impl FaultPhase<'_> {
 
         for round in 0..ROUNDS {
             if round > 0 && self.rng.chance(300) {
-                self.direct(|it| it.put(1));
+                self.direct(|pool| pool.put(1));
             }
             let command = RecipeCommand::Put {
                 path: JOBS.into(),
@@ -131,19 +131,19 @@ fn pool(sim: &Sim) -> Option<&WorkerPool> {
 }
 
 fn is_done(sim: &Sim) -> bool {
-    let is_idle = |it: &WorkerPool| it.jobs_done > 0 && !it.is_putting();
+    let is_idle = |pool: &WorkerPool| pool.jobs_done > 0 && !pool.is_putting();
     let has_applied_all = sim
         .leader_view()
-        .is_some_and(|it| it.applied() == sim.committed());
+        .is_some_and(|view| view.applied() == sim.committed());
     has_applied_all
         && pool(sim).is_some_and(is_idle)
-        && entries(sim, JOBS).is_some_and(|it| it.is_empty())
+        && entries(sim, JOBS).is_some_and(|entries| entries.is_empty())
 }
 
 /// The values in a queue, according to the leader.
 fn entries<'a>(sim: &'a Sim, queue: &str) -> Option<Vec<Option<&'a [u8]>>> {
     let prefix = format!("{queue}/entries/");
     let znodes = sim.leader_view()?.machine().stored();
-    let entries = znodes.filter(|it| it.path.starts_with(&prefix));
-    Some(entries.map(|it| it.data).collect())
+    let entries = znodes.filter(|znode| znode.path.starts_with(&prefix));
+    Some(entries.map(|znode| znode.data).collect())
 }

@@ -94,7 +94,7 @@ impl World {
         config.node.container_check = super::server::CONTAINER_CHECK;
         config.shares = Vec::from([AMPLE_SHARE]);
         let snapshot = founders_disk.image().snapshot;
-        config.begins_after = snapshot.map_or(Index(0), |it| it.meta.last.index);
+        config.begins_after = snapshot.map_or(Index(0), |snapshot| snapshot.meta.last.index);
         config.workload = Some(Workload {
             clients: 3,
             repeat: self.rng.chance(500),
@@ -138,20 +138,20 @@ impl World {
 
     /// Checks the clients' histories, and forgets the clusters whose disks are all gone.
     pub(super) fn judge_clusters(&mut self) {
-        for sim in self.clusters.values_mut().filter(|it| has_workload(it)) {
+        for sim in self.clusters.values_mut().filter(|sim| has_workload(sim)) {
             sim.judge();
         }
         self.report_violations();
         self.count_inputs();
         let servers = &self.servers;
         self.clusters
-            .retain(|id, _| servers.iter().any(|it| it.cluster() == Some(*id)));
+            .retain(|id, _| servers.iter().any(|server| server.cluster() == Some(*id)));
     }
 
     /// Ends the life as every random run ends: the members must agree, and have lost nothing.
     pub(super) fn audit(&mut self) -> Flow {
         self.work_until(|world| {
-            let main = world.main.and_then(|it| world.clusters.get(&it));
+            let main = world.main.and_then(|main| world.clusters.get(&main));
             main.is_some_and(has_workload)
         })?;
         self.pass(Span::from_ms(1_000))?;
@@ -197,15 +197,15 @@ fn start_contenders(sim: &mut Sim) {
 /// Starts the workload, once the znodes of an earlier one are gone. The oracle needs an empty
 /// start.
 fn start_workload(sim: &mut Sim) -> Option<()> {
-    if sim.clients().any(|it| it.pending > 0) {
+    if sim.clients().any(|client| client.pending > 0) {
         return None;
     }
     let leader = sim.leader_view()?;
-    let paths = leader.machine().stored().map(|it| it.path);
-    let mut left = Vec::from_iter(paths.filter(|it| is_of_workload(it)));
+    let paths = leader.machine().stored().map(|znode| znode.path);
+    let mut left = Vec::from_iter(paths.filter(|path| is_of_workload(path)));
     // Delete children before their parents.
     left.sort_unstable_by(|one, other| other.cmp(one));
-    let deletes = Vec::from_iter(left.into_iter().map(|it| Op::delete(it, -1)));
+    let deletes = Vec::from_iter(left.into_iter().map(|path| Op::delete(path, -1)));
     if deletes.is_empty() {
         sim.clients.remove(&SWEEPER);
         (sim.oracle, sim.judge) = (Oracle::default(), Default::default());

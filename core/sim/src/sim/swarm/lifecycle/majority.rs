@@ -34,7 +34,7 @@ impl World {
                 continue;
             }
             let mut changes = changes(voter).into_iter();
-            if let Some((what, _)) = changes.find(|(_, it)| check.change(voter.id, it).is_ok()) {
+            if let Some((what, _)) = changes.find(|(_, change)| check.change(voter.id, change).is_ok()) {
                 let left = Vec::from_iter(left.iter().map(|id| id.0));
                 let text = format!(
                     "member {leader} would {what} member {}, but reaches no majority of {left:?}",

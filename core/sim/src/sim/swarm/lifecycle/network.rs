@@ -61,7 +61,7 @@ impl Network {
 
     pub(super) fn is_linked(&self, one: NodeId, other: NodeId) -> bool {
         let link = self.links.get(&ends(one, other));
-        link.is_some_and(|it| !it.is_broken)
+        link.is_some_and(|link| !link.is_broken)
     }
 
     fn delay(&self, one: NodeId, other: NodeId) -> Span {
@@ -90,7 +90,7 @@ impl World {
             match first.remove() {
                 Packet::Greeting { number, greeting } => self.answer(number, *greeting),
                 Packet::Notice { to, run, input } => {
-                    if self.server(to).run.as_ref().is_some_and(|it| it.id == run) {
+                    if self.server(to).run.as_ref().is_some_and(|current| current.id == run) {
                         self.tell(to, *input);
                     }
                 }
@@ -103,7 +103,7 @@ impl World {
         let run = greeting
             .process
             .as_ref()
-            .map(|it| it.id)
+            .map(|process| process.id)
             .unwrap_or_default();
         let (mut reply, mut delay) = (None, TIMEOUT);
         if self.network.connects(from, to) {
@@ -129,16 +129,16 @@ impl World {
             let Some(run) = &self.server(id).run else {
                 return;
             };
-            let member = self.view(id).and_then(|it| it.configuration().member(peer));
+            let member = self.view(id).and_then(|view| view.configuration().member(peer));
             if peer == id || !self.network.connects(id, peer) {
                 continue;
             }
             if let Some(link) = self.network.links.get(&ends(id, peer)) {
-                let theirs = self.view(peer).map(|it| it.replica());
+                let theirs = self.view(peer).map(|view| view.replica());
                 if link.is_broken
                     || member
                         .zip(theirs)
-                        .is_some_and(|(it, theirs)| it.replica != theirs)
+                        .is_some_and(|(member, theirs)| member.replica != theirs)
                         && !link
                             .admitted_at
                             .contains(&(id, self.configuration_index(id)))
@@ -207,7 +207,7 @@ impl World {
     /// Lets a node's messages pass on its server's connections.
     pub(super) fn open_links(&mut self, id: NodeId) {
         for peer in SERVERS {
-            let [ours, theirs] = [id, peer].map(|it| self.server(it).run.as_ref()?.cluster);
+            let [ours, theirs] = [id, peer].map(|end| self.server(end).run.as_ref()?.cluster);
             if !self.network.is_linked(id, peer) || ours.is_none() || theirs.is_none() {
                 continue;
             }

@@ -33,7 +33,7 @@ impl World {
             .into_iter()
             .filter(is_main)
             .filter_map(|id| self.view(id));
-        let leaders = views.filter(|it| it.leader() == Some(it.id()));
+        let leaders = views.filter(|view| view.leader() == Some(view.id()));
         leaders.max_by_key(View::term)
     }
 
@@ -44,7 +44,7 @@ impl World {
 
     /// Follows the servers' advice until `is_done`, which may act too.
     pub(super) fn work_until(&mut self, mut is_done: impl FnMut(&mut Self) -> bool) -> Flow {
-        let has_narrow_link = self.clusters.values().any(|it| !it.net.narrow.is_empty());
+        let has_narrow_link = self.clusters.values().any(|sim| !sim.net.narrow.is_empty());
         // Ballast outlives its episode, and a slow disk can take minutes to catch up on it.
         let is_copy_slow = has_narrow_link || (self.has_ballast && self.has_slow_disk);
         let limit = if is_copy_slow || !self.network.delays.is_empty() {
@@ -79,13 +79,13 @@ impl World {
         let writes = |world: &Self| {
             world
                 .main
-                .and_then(|it| world.writes.get(&it).copied())
+                .and_then(|main| world.writes.get(&main).copied())
                 .unwrap_or_default()
         };
         self.work_until(|world| {
-            let is_quiet = world.leader().is_some_and(|it| {
-                it.machine().members().pending().is_none()
-                    && it.configuration().members().len() == world.wanted.len()
+            let is_quiet = world.leader().is_some_and(|leader| {
+                leader.machine().members().pending().is_none()
+                    && leader.configuration().members().len() == world.wanted.len()
             });
             is_quiet
                 && writes(world).last_at > begun + LOOK_EVERY
@@ -118,7 +118,7 @@ impl World {
         };
         self.server(id).cluster() == self.main
             && self.view(id).is_some_and(has_role)
-            && self.status(id).is_some_and(|it| it.phase == Phase::Member)
+            && self.status(id).is_some_and(|status| status.phase == Phase::Member)
     }
 
     fn give_up(&mut self) -> Flow {
@@ -127,21 +127,21 @@ impl World {
         let is_split = self
             .writes
             .values()
-            .filter(|it| self.now < it.last_at + LOOK_EVERY.times(10))
+            .filter(|writes| self.now < writes.last_at + LOOK_EVERY.times(10))
             .count()
             > 1;
         let property = if is_split {
             Property::OneHistory
         } else if stuck
             .iter()
-            .any(|(_, it)| it.as_ref().is_some_and(|it| it.remedy.is_some()))
+            .any(|(_, known)| known.as_ref().is_some_and(|status| status.remedy.is_some()))
         {
             Property::AdviceWorks
         } else {
             Property::WantedServerJoins
         };
-        let states = stuck.iter().map(|(id, it)| {
-            let phase = it.as_ref().map_or("down", |it| it.phase.name());
+        let states = stuck.iter().map(|(id, known)| {
+            let phase = known.as_ref().map_or("down", |status| status.phase.name());
             match self.view(*id).and_then(|view| view.outage()) {
                 Some(outage) => format!("{id} ({phase}, {outage:?})"),
                 None => format!("{id} ({phase})"),
@@ -160,7 +160,7 @@ impl World {
             if self.chaos_until + LOOK_EVERY > self.now {
                 self.network.cut_off.clear();
             }
-            self.servers.iter_mut().for_each(|it| it.fuse = None);
+            self.servers.iter_mut().for_each(|server| server.fuse = None);
             return;
         }
         let id = self.pick(&SERVERS);
@@ -176,7 +176,7 @@ impl World {
 
     /// Runs a command that was meant for another directory, or goes back to an earlier peer list.
     fn slip(&mut self, id: NodeId) {
-        let intent = match self.server(id).record.as_ref().map(|it| it.state.clone()) {
+        let intent = match self.server(id).record.as_ref().map(|record| record.state.clone()) {
             Some(State::Member(own)) if own.awaited.is_none() && self.rng.chance(500) => {
                 self.server_mut(id).listed = self.pick(&self.lists.clone());
                 Intent::Serve
@@ -209,7 +209,7 @@ impl World {
         );
         self.reach(phase);
         if let Some(command) = remedy.and_then(Remedy::command)
-            && !waits_for.is_some_and(|it| it.contains(&command))
+            && !waits_for.is_some_and(|reason| reason.contains(&command))
         {
             self.breach(
                 Property::AdviceWorks,
@@ -248,7 +248,7 @@ impl World {
         };
         let has_changed = self
             .view(id)
-            .is_some_and(|it| *it.configuration() != run.lifecycle.founding_members());
+            .is_some_and(|view| *view.configuration() != run.lifecycle.founding_members());
         let is_late = self
             .may_split
             .is_some_and(|since| self.now > since + Span::from_ms(60_000));
@@ -269,7 +269,7 @@ impl World {
             && remedy == Remedy::Add;
         let is_automatic = (self.auto_join || is_invited) && !members.was_removed(id);
         let reply = self.greeting(id, view.id(), "")?;
-        let known = members.wanted().member(id).map(|it| it.replica);
+        let known = members.wanted().member(id).map(|member| member.replica);
         let fits =
             known.is_some() == (remedy != Remedy::Add) && known != Some(reply.replica.number());
         if is_automatic || !fits || !leader.lifecycle.has_looked_for_rivals() {

@@ -55,7 +55,7 @@ impl World {
             if probe.floor.is_some() || self.now < probe.next_at {
                 continue;
             }
-            let floor = self.writes.get(&run.cluster?).map(|it| it.zxid);
+            let floor = self.writes.get(&run.cluster?).map(|writes| writes.zxid);
             (probe.floor, probe.next_at) = (Some(floor.unwrap_or_default()), next_at);
             let request = if place == WRITER {
                 Request::Write(Op::set_data("/", None, -1))
@@ -75,10 +75,10 @@ impl World {
     pub(super) fn ping_probes(&mut self) {
         for (id, server) in SERVERS.into_iter().zip(&self.servers) {
             if let Some(run) = &server.run
-                && let Some(sim) = run.cluster.and_then(|it| self.clusters.get_mut(&it))
+                && let Some(sim) = run.cluster.and_then(|cluster| self.clusters.get_mut(&cluster))
             {
-                let attached = run.probes.iter().filter(|it| it.has_session);
-                for conn in attached.filter_map(|it| it.conn) {
+                let attached = run.probes.iter().filter(|probe| probe.has_session);
+                for conn in attached.filter_map(|probe| probe.conn) {
                     send(sim, id, conn, Request::Ping);
                 }
             }
@@ -105,7 +105,7 @@ impl World {
             arrived.extend(
                 sim.take_guest_packets()
                     .into_iter()
-                    .map(|it| (*cluster, it)),
+                    .map(|packet| (*cluster, packet)),
             );
         }
         for (cluster, packet) in arrived {
@@ -115,7 +115,7 @@ impl World {
             };
             for id in SERVERS {
                 let run = self.server(id).run.as_ref();
-                if run.is_some_and(|it| it.cluster == Some(cluster)) {
+                if run.is_some_and(|run| run.cluster == Some(cluster)) {
                     self.replied(id, packet.conn(), reply);
                 }
             }
@@ -127,7 +127,7 @@ impl World {
         let Some(run) = &mut self.server_mut(id).run else {
             return;
         };
-        let Some(place) = run.probes.iter().position(|it| it.conn == conn) else {
+        let Some(place) = run.probes.iter().position(|probe| probe.conn == conn) else {
             return;
         };
         let client = &mut run.probes[place];
@@ -149,7 +149,7 @@ impl World {
     }
 
     fn acknowledged(&mut self, id: NodeId, zxid: Index) {
-        let cluster = self.server(id).run.as_ref().and_then(|it| it.cluster);
+        let cluster = self.server(id).run.as_ref().and_then(|run| run.cluster);
         let Some((cluster, view)) = cluster.zip(self.view(id)) else {
             return;
         };

@@ -98,7 +98,7 @@ impl World {
         let running = server
             .run
             .as_ref()
-            .map(|it| it.lifecycle.status(self.view(id)));
+            .map(|run| run.lifecycle.status(self.view(id)));
         running.or_else(|| server.refused.clone())
     }
 
@@ -121,7 +121,7 @@ impl World {
         call: impl FnOnce(&mut Lifecycle, Option<View<'_>>) -> R,
     ) -> Option<R> {
         let run = self.servers[id.0 as usize - 1].run.as_mut()?;
-        let view = run.cluster.and_then(|it| self.clusters.get(&it)?.node(id));
+        let view = run.cluster.and_then(|cluster| self.clusters.get(&cluster)?.node(id));
         Some(call(&mut run.lifecycle, view))
     }
 
@@ -141,7 +141,7 @@ impl World {
             discovery: Span::from_ms(1_000),
             auto_join: self.auto_join.then_some(Span::from_ms(3_000)),
             promise: config.promise(),
-            zookeeper: self.zookeeper.as_ref().and_then(|it| it.files_of(id)),
+            zookeeper: self.zookeeper.as_ref().and_then(|zookeeper| zookeeper.files_of(id)),
             planted: self.flaw,
             // `auto-join` needs it, and the other runs cover clusters without it.
             peer_trust: if self.auto_join {
@@ -153,7 +153,7 @@ impl World {
             ..Settings::offline(id)
         };
         let record = server.record.clone();
-        let contacts = record.iter().flat_map(|it| it.contacts().into_keys());
+        let contacts = record.iter().flat_map(|record| record.contacts().into_keys());
         let known = contacts.chain(server.listed.iter().copied()).collect();
         self.log(id, &format!("starts {intent:?} with {:?}", server.listed));
         let run = Run {
@@ -256,7 +256,7 @@ impl World {
                 Output::Fill { level } => self.fill(id, level),
                 Output::Boot => self.boot(id),
                 Output::Tell(input) => {
-                    if let Some(member) = self.sim_of(id).and_then(|it| it.member_mut(id)) {
+                    if let Some(member) = self.sim_of(id).and_then(|sim| sim.member_mut(id)) {
                         member.tell(input);
                     }
                 }
@@ -288,7 +288,7 @@ impl World {
     /// Lets the node take what the lifecycle has told it.
     fn wake_node(&mut self, id: NodeId) {
         if let Some(sim) = self.sim_of(id)
-            && sim.member(id).is_some_and(|it| it.has_notices())
+            && sim.member(id).is_some_and(|member| member.has_notices())
         {
             sim.call(id, Vec::new());
         }
@@ -301,8 +301,8 @@ impl World {
         let data = match run.intent {
             Intent::Recover => Inheritance::of_disk(server.disk.image()).ok(),
             Intent::Restore | Intent::Import => self.backup.clone(),
-            Intent::Serve => self.zookeeper.as_ref().map(|it| it.data_of(id)),
-            Intent::Mirror(_) => self.zookeeper.as_ref().map(|it| it.copy()),
+            Intent::Serve => self.zookeeper.as_ref().map(|zookeeper| zookeeper.data_of(id)),
+            Intent::Mirror(_) => self.zookeeper.as_ref().map(|zookeeper| zookeeper.copy()),
         };
         let Some(data) = data else {
             let text = format!("server {id} accepts {:?} over a member's data", run.intent);

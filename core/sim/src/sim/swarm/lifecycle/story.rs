@@ -77,7 +77,7 @@ impl World {
     fn end_handicaps(&mut self) {
         self.clusters
             .values_mut()
-            .for_each(|it| it.net.narrow.clear());
+            .for_each(|sim| sim.net.narrow.clear());
         self.has_slow_disk = false;
         for id in SERVERS {
             self.with_disk(id, |disk| disk.profile = FAST_DISK);
@@ -108,7 +108,7 @@ impl World {
         let voters = self.voters();
         self.servers
             .iter_mut()
-            .for_each(|it| it.listed.clone_from(&voters));
+            .for_each(|server| server.listed.clone_from(&voters));
         self.lists.push(voters);
     }
 
@@ -145,7 +145,7 @@ impl World {
             world
                 .server(id)
                 .cluster()
-                .is_some_and(|it| Some(it) != lost)
+                .is_some_and(|cluster| Some(cluster) != lost)
         })?;
         self.main = self.server(id).cluster();
         Ok(())
@@ -170,8 +170,8 @@ impl World {
                 .server(home)
                 .record
                 .as_ref()
-                .and_then(|it| it.mirror());
-            mirror.is_some_and(|it| !it.ports.open.is_empty())
+                .and_then(|record| record.mirror());
+            mirror.is_some_and(|mirror| !mirror.ports.open.is_empty())
         })?;
         self.risk_chaos();
         let end = if self.rng.chance(200) {
@@ -213,7 +213,7 @@ impl World {
         };
         let has_gone_on = self
             .view(id)
-            .is_some_and(|it| zookeeper::copied(it) < zookeeper.zxid);
+            .is_some_and(|view| zookeeper::copied(view) < zookeeper.zxid);
         if zookeeper.fence != Fence::Lost
             && has_gone_on != run.lifecycle.late_write_alarm().is_some()
         {
@@ -249,7 +249,7 @@ impl World {
             self.name("cluster-id");
             self.servers
                 .iter_mut()
-                .for_each(|it| it.cluster_id = self.main);
+                .for_each(|server| server.cluster_id = self.main);
         }
         self.risk_chaos();
         Ok(())
@@ -285,7 +285,7 @@ impl World {
     }
 
     fn prolong_copy(&mut self, id: NodeId) -> Flow {
-        let Some(leader) = self.leader().map(|it| it.id()) else {
+        let Some(leader) = self.leader().map(|view| view.id()) else {
             return Ok(());
         };
         let now = self.now;
@@ -306,7 +306,7 @@ impl World {
         self.network.cut_off.insert(id);
         if self.rng.chance(500) {
             // The others come back with other settings, and must still keep their promises.
-            for other in self.voters().into_iter().filter(|it| *it != id) {
+            for other in self.voters().into_iter().filter(|voter| *voter != id) {
                 self.kill(other);
                 self.start(other, Intent::Serve);
             }
@@ -328,7 +328,7 @@ impl World {
         let right = Clock::new(sim.now);
         sim.member_mut(node)
             .ok_or(Over)?
-            .change_clock(|it| *it = right);
+            .change_clock(|clock| *clock = right);
         sim.compare_clocks();
         Ok(())
     }
@@ -390,7 +390,7 @@ impl World {
 
     fn back_up(&mut self) {
         let views = self.wanted.keys().filter_map(|id| self.view(*id));
-        let frozen = views.max_by_key(|it| it.applied()).map(|it| it.frozen());
+        let frozen = views.max_by_key(|view| view.applied()).map(|view| view.frozen());
         self.backup = frozen.map(|(meta, state)| Inheritance::new(state, meta.last, meta.stamp));
     }
 }
@@ -413,7 +413,7 @@ mod tests {
             world.want(MemberRole::Learner);
             world.network.delays.insert(learner, Span::from_ms(250));
             world
-                .work_until(|world| world.view(learner).is_some_and(|it| it.leader().is_some()))?;
+                .work_until(|world| world.view(learner).is_some_and(|view| view.leader().is_some()))?;
             world.audit()
         };
         let mut world = World::new(1, None);

@@ -87,7 +87,7 @@ pub(super) fn data(zxid: u64, is_mirror: bool) -> Inheritance {
 pub(super) fn copied(view: View<'_>) -> u64 {
     view.machine()
         .stored_at(ZNODE)
-        .map_or(0, |it| it.stat.mzxid.0)
+        .map_or(0, |znode| znode.stat.mzxid.0)
 }
 
 /// The request that brings a mirror up to `zxid`, and ends it if it is the last.

@@ -101,11 +101,11 @@ impl Port {
     }
 
     pub(super) fn unsent(&self) -> usize {
-        self.conns.values().map(|it| it.buffer.unsent().len()).sum()
+        self.conns.values().map(|conn| conn.buffer.unsent().len()).sum()
     }
 
     pub(super) fn unfinished(&self) -> usize {
-        self.conns.values().map(|it| it.received).sum()
+        self.conns.values().map(|conn| conn.received).sum()
     }
 
     /// Divides one tick of the link evenly among the clients that have something to read.
@@ -114,7 +114,7 @@ impl Port {
             return;
         }
         let places = self.conns.keys().map(|id| id.0 as usize);
-        let mut readers: Vec<usize> = places.filter(|it| clients[*it].wants() > 0).collect();
+        let mut readers: Vec<usize> = places.filter(|place| clients[*place].wants() > 0).collect();
         // The last ones get what the others leave, so that place must rotate.
         let first = (now.0 / TICK.0) as usize % readers.len().max(1);
         readers.rotate_left(first);
@@ -128,7 +128,7 @@ impl Port {
     }
 
     pub(super) fn largest_buffer(&self) -> usize {
-        let buffers = self.conns.values().map(|it| it.buffer.bytes.len());
+        let buffers = self.conns.values().map(|conn| conn.buffer.bytes.len());
         buffers.max().unwrap_or(0)
     }
 
@@ -145,11 +145,11 @@ impl Port {
         for id in &first {
             self.conns
                 .entry(*id)
-                .and_modify(|it| it.waits_for_turn = false);
+                .and_modify(|conn| conn.waits_for_turn = false);
         }
         let mut room = self.room(view);
         while let Some(id) = self.line.call(&mut room, now) {
-            self.conns.entry(id).and_modify(|it| it.turn = Turn::Called);
+            self.conns.entry(id).and_modify(|conn| conn.turn = Turn::Called);
         }
         let mut work = 0;
         for id in first
@@ -209,7 +209,7 @@ impl Port {
             let paused = Paused {
                 is_closed: false,
                 has_backlog: conn.buffer.is_backlog(),
-                unread: lengths.map(|it| it.unwrap_or(HEADER)).sum(),
+                unread: lengths.map(|length| length.unwrap_or(HEADER)).sum(),
             };
             if paused.unread > 0 && conn.liveness.check(paused, &self.limits) {
                 self.touched.push(*id);
@@ -259,7 +259,7 @@ impl Port {
             let account = AccountId(id.0);
             if self.accounts.is_read_waiting(account) {
                 // Its pings go first.
-                let ping = client.requests.iter().position(|it| *it == Request::Ping);
+                let ping = client.requests.iter().position(|request| *request == Request::Ping);
                 let Some(ping) = ping.and_then(|at| client.requests.remove(at)) else {
                     break;
                 };
@@ -371,7 +371,7 @@ impl Port {
                 };
                 let is_long = deferred.is_long();
                 let (reply, cause) = deferred.reply_with_cause();
-                let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
+                let work = reply.result.as_ref().map_or(0, |response| sizes_of(response).1);
                 let output = NodeOutput::Reply {
                     conn,
                     tag,
@@ -389,7 +389,7 @@ impl Port {
             NodeOutput::Reply {
                 conn, ref reply, ..
             } => {
-                let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
+                let work = reply.result.as_ref().map_or(0, |response| sizes_of(response).1);
                 (conn, now, output, work)
             }
             NodeOutput::ReadyReply { conn, .. }
@@ -410,7 +410,7 @@ impl Conn {
         while let Some((_, output)) = self.outputs.pop_front_if(|(due, _)| *due <= now) {
             let length = match output {
                 NodeOutput::Reply { tag, reply, .. } => {
-                    let length = HEADER + reply.result.as_ref().map_or(0, |it| sizes_of(it).0);
+                    let length = HEADER + reply.result.as_ref().map_or(0, |response| sizes_of(response).0);
                     self.window.answer(length);
                     if let Some(Some(since)) = self.asked_at.pop_front()
                         && reply.result.is_ok()

@@ -191,7 +191,7 @@ impl Load {
     /// Connects clients, and waits until they have sessions.
     fn open_many(&mut self, clients: u64, at: NodeId) -> Result<Vec<usize>, Over> {
         let pool: Vec<usize> = (0..clients).map(|_| self.open(at)).collect();
-        pool.iter().try_for_each(|it| self.ask(*it, []))?;
+        pool.iter().try_for_each(|client| self.ask(*client, []))?;
         Ok(pool)
     }
 
@@ -201,7 +201,7 @@ impl Load {
         for client in &pool {
             self.clients[*client].send(requests.iter().cloned());
         }
-        pool.iter().try_for_each(|it| self.ask(*it, []))
+        pool.iter().try_for_each(|client| self.ask(*client, []))
     }
 
     fn large_writes(&mut self, main: usize, at: NodeId) -> Flow {
@@ -213,7 +213,7 @@ impl Load {
 
     fn wide_parent(&mut self, main: usize, at: NodeId) -> Flow {
         let parent = persistent("/a", self.rng.between(500_000, 1_000_000));
-        let multis = (0..3).map(|it| children(it * 700..(it + 1) * 700, CreateMode::Ephemeral));
+        let multis = (0..3).map(|batch| children(batch * 700..(batch + 1) * 700, CreateMode::Ephemeral));
         self.ask(main, [parent].into_iter().chain(multis))?;
         let lister = self.open(at);
         self.ask(lister, repeat_n(read(ReadKind::Children, "/a", true), 10))?;
@@ -223,7 +223,7 @@ impl Load {
     }
 
     fn clean_up(&mut self, main: usize) -> Flow {
-        let paths: Vec<String> = (0..120).map(|it| long_path(it, 20_000)).collect();
+        let paths: Vec<String> = (0..120).map(|number| long_path(number, 20_000)).collect();
         let fill = |path: &String| {
             let child = create(format!("{path}/x"), 0, CreateMode::Ephemeral);
             Request::Multi(vec![create(path.clone(), 0, CreateMode::Container), child])
@@ -251,7 +251,7 @@ impl Load {
         self.clients[main].send([read(ReadKind::Exists, "/a", false)]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.within(PROMPTLY, "a small read passes a herd", is_done)?;
-        herd.iter().try_for_each(|it| self.ask(*it, []))
+        herd.iter().try_for_each(|client| self.ask(*client, []))
     }
 
     fn cache(&mut self, main: usize) -> Flow {
@@ -321,7 +321,7 @@ impl Load {
         self.ask(main, [])?;
         others
             .iter()
-            .try_for_each(|it| self.ask(*it, [Request::Close]))?;
+            .try_for_each(|client| self.ask(*client, [Request::Close]))?;
         let session = self.clients[deaf].session.ok_or(Over)?;
         let has_expired = |load: &Self| {
             let mut views = load.sim.views();
@@ -361,7 +361,7 @@ impl Load {
         for client in &pool {
             self.clients[*client].send([get.clone()]);
         }
-        pool.iter().try_for_each(|it| self.ask(*it, []))?;
+        pool.iter().try_for_each(|client| self.ask(*client, []))?;
         for client in &pool {
             self.clients[*client].speed = 0;
             self.clients[*client].send(repeat_n(get.clone(), 8));
@@ -378,7 +378,7 @@ impl Load {
         self.clients[main].send([get]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.within(A_FEW_SECONDS, "stalled readers make room", is_done)?;
-        let is_closed = |load: &Self| pool.iter().any(|it| !load.clients[*it].is_connected);
+        let is_closed = |load: &Self| pool.iter().any(|client| !load.clients[*client].is_connected);
         self.within(
             Span::from_ms(1_500),
             "a stalled reader is closed",
@@ -411,7 +411,7 @@ impl Load {
         self.clients[main].send([persistent("/b", 100), read(ReadKind::Data, "/b", false)]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.within(PROMPTLY, "small requests pass a herd", is_done)?;
-        let is_served = |load: &Self| herd.iter().all(|it| load.clients[*it].is_done());
+        let is_served = |load: &Self| herd.iter().all(|client| load.clients[*client].is_done());
         let limit = Span::from_ms(SECONDS * 1_300 - 1_000);
         self.within(
             limit,
@@ -501,7 +501,7 @@ impl Load {
         const ZNODE_BYTES: u64 = 100_000;
         let znodes = self.rng.between(600, 900);
         self.sim.kill(far, 0);
-        let fill = (0..znodes).map(|it| persistent(&format!("/{it}"), ZNODE_BYTES));
+        let fill = (0..znodes).map(|number| persistent(&format!("/{number}"), ZNODE_BYTES));
         self.ask(main, fill)?;
         let (min, max) = (Span::from_ms(40), Span::from_ms(41));
         for near in self.sim.nodes().filter(|id| *id != far) {

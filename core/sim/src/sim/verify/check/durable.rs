@@ -84,7 +84,7 @@ impl Checker {
     /// A member shows a client the state at this zxid, and its disk holds that state. With a reserve it is enough that the
     /// state is committed, which `is_on_majority` has found on the disks of a majority.
     pub(crate) fn durable_before_shown(&mut self, id: NodeId, zxid: Index, disk: &Disk) {
-        let has_reserve = shadow(&mut self.shadows, id).is_some_and(|it| it.has_reserve);
+        let has_reserve = shadow(&mut self.shadows, id).is_some_and(|shadow| shadow.has_reserve);
         let is_on_majority = has_reserve && zxid.0 < self.committed.next();
         if disk.last() < zxid && !is_on_majority {
             let seen = Finding::ShownNotOnDisk {

@@ -61,7 +61,7 @@ struct Arrival {
 impl Reign {
     pub(super) fn new(now: Time, view: View<'_>) -> Self {
         let (term, mut inherited) = (view.term(), view.last().index);
-        while view.entry(inherited).is_some_and(|it| it.id.term == term) {
+        while view.entry(inherited).is_some_and(|entry| entry.id.term == term) {
             inherited = inherited.prev();
         }
         Self {
@@ -93,7 +93,7 @@ impl Reign {
                 self.reports
                     .entry((from, *number))
                     // A member that has disconnected its clients repeats its report without them.
-                    .and_modify(|first| first.sessions.retain(|it| sessions.contains(it)))
+                    .and_modify(|first| first.sessions.retain(|session| sessions.contains(session)))
                     .or_insert_with(|| Arrival {
                         at: now,
                         after_round,
@@ -168,7 +168,7 @@ impl Reign {
                 "confirmed a report of member {to} before a quorum answered a later heartbeat"
             ));
         }
-        let mut renewed = report.sessions.iter().filter(|it| !refused.contains(it));
+        let mut renewed = report.sessions.iter().filter(|session| !refused.contains(session));
         renewed.try_for_each(|session| self.check_renewal(view, *session, report.at))
     }
 
@@ -195,7 +195,7 @@ impl Reign {
                 "renewed session {session} before it applied the entries of earlier leaders"
             ));
         }
-        let epoch = view.machine().session(session).map(|it| it.epoch);
+        let epoch = view.machine().session(session).map(|session| session.epoch);
         if epoch.is_none() || self.ending.get(&session) == epoch.as_ref() {
             return Err(format!(
                 "renewed session {session}, which has ended or whose expiry it has proposed"
@@ -236,14 +236,14 @@ impl Reign {
         let is_applied = |(index, ..): &mut (Index, _, _)| *index <= view.applied();
         while let Some((index, session, at)) = self.attachments.pop_front_if(is_applied) {
             // A repeated attachment, or one with a wrong password, starts no epoch.
-            if view.machine().session(session).map(|it| it.epoch) == Some(index) {
+            if view.machine().session(session).map(|session| session.epoch) == Some(index) {
                 self.renew(session, at);
             }
         }
         while self.checked < view.last().index {
             let index = self.checked.next();
             self.checked = index;
-            let Some(Payload::Command(bytes)) = view.entry(index).map(|it| &it.payload) else {
+            let Some(Payload::Command(bytes)) = view.entry(index).map(|entry| &entry.payload) else {
                 continue;
             };
             match decode_log_command(bytes) {
@@ -291,7 +291,7 @@ impl Reign {
     fn check_expiry(&mut self, silence: Span, view: View<'_>, idle: &IdleSession) -> Checked {
         let session = idle.session;
         self.ending.insert(session, idle.epoch);
-        let is_current = view.machine().session(session).map(|it| it.epoch) == Some(idle.epoch);
+        let is_current = view.machine().session(session).map(|session| session.epoch) == Some(idle.epoch);
         // No client has that session, and a life checks the length of its wait.
         if is_current && session != LOCK_WAIT_SESSION && silence < lifetime(view, session) {
             return Err(format!(

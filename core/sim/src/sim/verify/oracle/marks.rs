@@ -125,7 +125,7 @@ pub(super) fn parse_item(name: &str) -> Option<(Mark, u64)> {
 
 /// Whether the workload makes this znode.
 pub(crate) fn is_of_workload(path: &str) -> bool {
-    let top = path.get(1..).and_then(|it| it.split('/').next());
-    let kind = top.map(|it| it.trim_end_matches(|it: char| it.is_ascii_digit()));
+    let top = path.get(1..).and_then(|rest| rest.split('/').next());
+    let kind = top.map(|top| top.trim_end_matches(|letter: char| letter.is_ascii_digit()));
     kind.is_some_and(|kind| ["k", "t", "a", &QUEUE[1..], &EXPIRABLES[1..]].contains(&kind))
 }

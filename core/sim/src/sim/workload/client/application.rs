@@ -66,7 +66,7 @@ impl Application {
                 let values = settings
                     .values
                     .values()
-                    .map(|it| String::from_utf8_lossy(it).into());
+                    .map(|value| String::from_utf8_lossy(value).into());
                 self.input = values.reduce(|all, value| format!("{all} {value}"));
             }
             _ => {}
@@ -81,7 +81,7 @@ impl Client {
             return;
         };
         let loops = &mut self.application.loops;
-        loops.retain(|it| it.kind != kind || it.command.path() != command.path());
+        loops.retain(|running| running.kind != kind || running.command.path() != command.path());
         loops.push(Loop {
             command: command.clone(),
             kind,
@@ -97,8 +97,8 @@ impl Client {
     pub(super) fn plan_loops(&mut self, now: Time) {
         for one in &mut self.application.loops {
             let mut recipes = self.recipes.statuses();
-            let recipe = recipes.find(|it| (it.0, it.1) == (one.kind, one.command.path()));
-            let status = recipe.map_or(RecipeStatus::Idle, |it| it.2);
+            let recipe = recipes.find(|recipe| (recipe.0, recipe.1) == (one.kind, one.command.path()));
+            let status = recipe.map_or(RecipeStatus::Idle, |recipe| recipe.2);
             if one.status.replace(status) == Some(status) {
                 continue;
             }
@@ -121,7 +121,7 @@ impl Client {
             .application
             .loops
             .iter()
-            .filter_map(|it| Some(it.next?.0))
+            .filter_map(|running| Some(running.next?.0))
             .min();
         due.filter(|_| self.core.is_attached() && !self.core.is_unsure())
             .unwrap_or(Time::NEVER)
@@ -150,7 +150,7 @@ impl Client {
                 }
                 // The first write shows the store the new token, which fences off earlier holders.
                 (Step::Work, RecipeCommand::Lock { path, .. }) => {
-                    one.count = context.stores.get(&path).map_or(0, |it| it.writes) + 1;
+                    one.count = context.stores.get(&path).map_or(0, |store| store.writes) + 1;
                     let value = format!("v{}", one.count);
                     self.store(context, &path, &value, true);
                 }

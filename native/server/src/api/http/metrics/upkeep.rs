@@ -118,7 +118,7 @@ pub(super) fn put_damage(metrics: &mut Metrics) {
         "gauge",
         "damaged",
         "1 while damage has not been repaired.",
-        |it| it.is_open().into(),
+        |health| health.is_open().into(),
     );
     put(
         "counter",

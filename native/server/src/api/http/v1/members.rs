@@ -47,16 +47,16 @@ pub(in crate::api::http) async fn list(
             let waiting =
                 membership::applicants(&site.peers)
                     .into_iter()
-                    .map(|it| api::Applicant {
-                        id: it.member.id.server_id(),
+                    .map(|applicant| api::Applicant {
+                        id: applicant.member.id.server_id(),
                         replaces: view
                             .machine()
                             .members()
                             .wanted()
-                            .member(it.member.id)
+                            .member(applicant.member.id)
                             .is_some(),
-                        learner: it.member.role == MemberRole::Learner,
-                        address: it.member.address,
+                        learner: applicant.member.role == MemberRole::Learner,
+                        address: applicant.member.address,
                     });
             let waiting = waiting.collect();
             Ok(Json(Members {
@@ -94,7 +94,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
             .members()
             .iter()
             .chain(wanted.members())
-            .map(|it| it.id),
+            .map(|member| member.id),
     );
     ids.retain(|id| settled.member(*id).map(seat) != wanted.member(*id).map(seat));
     // A learner that is still copying is no reason to worry, and its progress is shown instead.
@@ -107,9 +107,9 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
             role: wanted
                 .member(id)
                 .map(|member| member_role_name(member.role)),
-            copied_bytes: progress.map(|it| it.copied),
-            total_bytes: progress.map(|it| it.total),
-            matched: progress.map(|it| Decimal(it.matched.0)),
+            copied_bytes: progress.map(|progress| progress.copied),
+            total_bytes: progress.map(|progress| progress.total),
+            matched: progress.map(|progress| Decimal(progress.matched.0)),
             unreachable: unreachable.iter().map(|id| id.server_id()).collect(),
         }
     };
@@ -316,9 +316,9 @@ async fn change(
             let members = view.machine().members();
             let target = members.settled().changed(&change);
             // Only retiring a replica justifies overriding a client's `reconfig`.
-            let replica = |of: &Configuration| of.member(id).map(|it| it.replica);
+            let replica = |of: &Configuration| of.member(id).map(|member| member.replica);
             let retires = replica(members.settled())
-                .is_some_and(|old| target.as_ref().is_ok_and(|it| replica(it) != Some(old)));
+                .is_some_and(|old| target.as_ref().is_ok_and(|target| replica(target) != Some(old)));
             if view.machine().blocks_additions() && !retires {
                 members.version()
             } else {
@@ -337,7 +337,7 @@ async fn change(
         };
         let met_another = [Error::BadVersion, Error::ReconfigInProgress]
             .iter()
-            .any(|it| why == it.to_string());
+            .any(|error| why == error.to_string());
         // Trying again would undo a cancellation, or take the request to another leader.
         let is_final = is_outcome_unknown(&why) || !met_another;
         if is_final {
@@ -368,8 +368,8 @@ async fn outcome(node: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<
             sleep(Duration::from_secs(1)).await;
             let mut all = node.with_view(pending).into_iter();
             let now = all
-                .find(|it| it.id == id.server_id())
-                .map(|it| (it.matched, it.copied_bytes));
+                .find(|change| change.id == id.server_id())
+                .map(|change| (change.matched, change.copied_bytes));
             idle_s = if now.is_some() && now == last {
                 idle_s + 1
             } else {

@@ -55,7 +55,7 @@ impl Viewer {
             })
             .await?;
         let mut largest_subtrees = Vec::new();
-        if memory.is_some_and(|it| it.is_nearly_full())
+        if memory.is_some_and(|memory| memory.is_nearly_full())
             && may_see_paths(site, arrival, headers).await
             && let Some(tree) = site
                 .get(|site| {

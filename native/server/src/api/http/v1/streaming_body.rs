@@ -51,7 +51,7 @@ impl Slot {
     fn take_of(kind: &'static Semaphore) -> Result<Self, Refusal> {
         let permits = kind
             .try_acquire()
-            .and_then(|it| Ok([it, SLOTS.try_acquire()?]));
+            .and_then(|permit| Ok([permit, SLOTS.try_acquire()?]));
         let permits = permits.map_err(|_| {
             let why =
                 "too many exports and backups are in progress on this server: try again later";

@@ -47,7 +47,7 @@ pub(in crate::api::http) async fn withdraw(
         // A provisional cluster has never taken over.
         let outage = node.with_view(|view| view.outage());
         let outage = outage.filter(|_| site.peers.lifecycle().waits_for().is_none());
-        match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
+        match outage.filter(|_| report.as_ref().is_some_and(|report| report.done.is_none())) {
             Some(why) => Err(Refusal::conflict(format!(
                 "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"
             ))),

@@ -14,7 +14,7 @@ const PIECES: &[u8] =
 fn generate(seed: u64) -> Vec<u8> {
     let (mut rng, pieces) = (
         Rng::stream(seed, 0),
-        Vec::from_iter(PIECES.split(|it| *it == b'|')),
+        Vec::from_iter(PIECES.split(|byte| *byte == b'|')),
     );
     (0..rng.below(30))
         .flat_map(|_| pieces[rng.below(pieces.len() as u64) as usize])

@@ -37,7 +37,7 @@ pub(super) fn grant(user: &User, folders: &[PathBuf]) -> anyhow::Result<Option<S
         let named = folder.join("version-2");
         let files = named.canonicalize().unwrap_or_else(|_| named.clone());
         for above in named.ancestors().skip(1).chain(files.ancestors().skip(1)) {
-            if !permits(user, above, SEARCH) && !changed.iter().any(|it| it == above) {
+            if !permits(user, above, SEARCH) && !changed.iter().any(|path| path == above) {
                 check_masks(&getfacl(&[], above)?, "rwx", above)?;
                 setfacl(&["-m", &format!("u:{name}:x")], above)?;
                 changed.push(above.to_owned());
@@ -47,8 +47,8 @@ pub(super) fn grant(user: &User, folders: &[PathBuf]) -> anyhow::Result<Option<S
             continue;
         }
         let entries = fs::read_dir(&files).with_context(|| unreadable(&files))?;
-        let mut paths = entries.flatten().map(|it| it.path());
-        if !permits(user, &files, READ | SEARCH) || paths.any(|it| !permits(user, &it, READ)) {
+        let mut paths = entries.flatten().map(|entry| entry.path());
+        if !permits(user, &files, READ | SEARCH) || paths.any(|path| !permits(user, &path, READ)) {
             let lists = getfacl(&["-RP"], &files)?;
             check_masks(&lists, "rw", &files)?;
             // The default entries cover the files that ZooKeeper creates until it stops. They
@@ -59,7 +59,7 @@ pub(super) fn grant(user: &User, folders: &[PathBuf]) -> anyhow::Result<Option<S
             changed.push(files);
         }
     }
-    let changed = Vec::from_iter(changed.iter().map(|it| it.display().to_string())).join(", ");
+    let changed = Vec::from_iter(changed.iter().map(|path| path.display().to_string())).join(", ");
     Ok((!changed.is_empty())
         .then(|| format!("added {name} to the ACL of {changed}, so that it can read the data")))
 }

@@ -52,7 +52,7 @@ pub(super) fn redirect(
             if original == Path::new(KRB5_CONF) || is_own(&original, service) {
                 continue;
             }
-            let known = copies.iter().position(|it| it.original == original);
+            let known = copies.iter().position(|copy| copy.original == original);
             if known.is_none() {
                 let mut path = service.settings.with_added_extension(setting.name);
                 // A list can also have literal secrets, whose file has the plain name.

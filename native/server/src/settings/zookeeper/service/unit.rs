@@ -123,7 +123,7 @@ impl Service {
                 let below = path.strip_prefix(&self.root).unwrap_or(path);
                 HIDDEN
                     .iter()
-                    .any(|it| Path::new("/").join(below).starts_with(it))
+                    .any(|hidden| Path::new("/").join(below).starts_with(hidden))
             };
             // A symbolic link can lead out of a hidden folder, or into one.
             let names = [Some(folder.clone()), folder.canonicalize().ok()];
@@ -132,7 +132,7 @@ impl Service {
             };
             let path = path.display().to_string();
             ensure!(
-                !path.contains(|it: char| it.is_control() || "\"\\%:".contains(it)),
+                !path.contains(|letter: char| letter.is_control() || "\"\\%:".contains(letter)),
                 "systemd cannot show {path:?} to the service: rename that directory"
             );
             mounts += &format!("BindReadOnlyPaths=\"-{path}\"\n");
@@ -156,8 +156,8 @@ fn find(path: &Path) -> Option<(PathBuf, PathBuf, UnitFile)> {
     [Some(given), real(path)]
         .into_iter()
         .flatten()
-        .find_map(|it| {
-            let root = it.ancestors().nth(3)?;
+        .find_map(|candidate| {
+            let root = candidate.ancestors().nth(3)?;
             let unit = UnitFile::read(root, OUR_UNIT)?;
             let (_, flags) = unit.value("ExecStart")?.split_once("--config ")?;
             let settings = PathBuf::from(flags.split(' ').next()?);

@@ -16,7 +16,7 @@ pub(super) fn parse(text: &str) -> Vec<String> {
             }
             ('#', None) => {
                 unquoted.clear();
-                while letters.next_if(|it| !matches!(it, '\n' | '\r')).is_some() {}
+                while letters.next_if(|letter| !matches!(letter, '\n' | '\r')).is_some() {}
                 while letters.next_if(char::is_ascii_whitespace).is_some() {}
             }
             ('"' | '\'', None) => {
@@ -37,7 +37,7 @@ pub(super) fn parse(text: &str) -> Vec<String> {
         }
     }
     arguments.push(argument + &unquoted);
-    arguments.retain(|it| !it.is_empty());
+    arguments.retain(|argument| !argument.is_empty());
     arguments
 }
 

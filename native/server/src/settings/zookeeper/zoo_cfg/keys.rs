@@ -351,7 +351,7 @@ pub(super) fn compare_defaults(draft: &mut Draft, is_distributed: bool) {
     let mut is_on = |key| {
         draft
             .take(key)
-            .is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
+            .is_some_and(|entry| entry.value.eq_ignore_ascii_case("true"))
     };
     let (has_quotas, has_ttls) = (is_on("enforceQuota"), is_on("extendedTypesEnabled"));
     draft.predecessor.ignores_quotas = !has_quotas;
@@ -398,7 +398,7 @@ fn verdict(key: &str) -> Option<&'static Verdict> {
     // In the file, the prefix makes ZooKeeper ignore a key. That matters unless it is harmless.
     let unprefixed = || verdict(key.strip_prefix("zookeeper.")?);
     row.map(|(_, verdict)| verdict)
-        .or_else(|| unprefixed().filter(|it| matches!(it, Harmless(_))))
+        .or_else(|| unprefixed().filter(|verdict| matches!(verdict, Harmless(_))))
 }
 
 /// A value that is neither true nor false is refused either way.

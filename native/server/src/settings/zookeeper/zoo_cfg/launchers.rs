@@ -46,7 +46,7 @@ pub(super) fn flags(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<Vec<Ent
         );
         names.push("JAVA_OPTS");
     }
-    if zoo_cfg.extension().is_some_and(|it| it == "properties") {
+    if zoo_cfg.extension().is_some_and(|extension| extension == "properties") {
         names.extend(OF_KAFKA);
     }
     scripts.extend(SCRIPTS.map(|name| folder.join(name)));
@@ -57,7 +57,7 @@ pub(super) fn flags(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<Vec<Ent
     if shell
         .values
         .get(NO_AUTOCREATE)
-        .is_some_and(|it| !it.is_empty())
+        .is_some_and(|value| !value.is_empty())
     {
         flags.push(Entry::new(
             NO_AUTOCREATE,
@@ -93,7 +93,7 @@ fn split(shell: &Shell, name: &str) -> Vec<Entry> {
     let text = shell.values.get(name).map_or("", String::as_str);
     words(text, OF_JAVA.contains(&name))
         .iter()
-        .map(|it| Entry::new(name, it, origin))
+        .map(|word| Entry::new(name, word, origin))
         .collect()
 }
 
@@ -101,19 +101,19 @@ fn split(shell: &Shell, name: &str) -> Vec<Entry> {
 /// someone in.
 fn refuse_others(draft: &mut Draft, shell: &Shell, counted: &[Entry]) {
     let is_missed = |flag: &Entry| {
-        RELEVANT.iter().any(|it| flag.value.contains(it))
-            && !counted.iter().any(|it| {
-                it.value.starts_with("-D")
+        RELEVANT.iter().any(|relevant| flag.value.contains(relevant))
+            && !counted.iter().any(|known| {
+                known.value.starts_with("-D")
                     && flag
                         .value
                         .trim_end_matches(['"', '\''])
-                        .ends_with(it.value.trim_end_matches(['"', '\'']))
+                        .ends_with(known.value.trim_end_matches(['"', '\'']))
             })
     };
     let outer = Shell::new(draft.around.variables.clone());
     for name in OF_ZOOKEEPER
         .into_iter()
-        .filter(|it| shell.origins.contains_key(*it))
+        .filter(|name| shell.origins.contains_key(*name))
     {
         if !draft.is_ignored(name)
             && let Some(flag) = split(&outer, name).into_iter().find(is_missed)
@@ -123,7 +123,7 @@ fn refuse_others(draft: &mut Draft, shell: &Shell, counted: &[Entry]) {
              variable"));
         }
     }
-    for name in shell.values.keys().filter(|it| *it != "CLIENT_JVMFLAGS") {
+    for name in shell.values.keys().filter(|name| *name != "CLIENT_JVMFLAGS") {
         let can_reach_java = shell.exported.contains(name) || OF_JAVA.contains(&&**name);
         if can_reach_java
             && !draft.is_ignored(name)
@@ -147,7 +147,7 @@ fn follow(draft: &mut Draft, folder: &Path, scripts: &[PathBuf]) -> anyhow::Resu
             .or_insert(path.display().to_string());
     };
     preset("ZOOCFGDIR", folder);
-    let beside = Some(folder.with_file_name("bin")).filter(|it| it.join("zkServer.sh").exists());
+    let beside = Some(folder.with_file_name("bin")).filter(|folder| folder.join("zkServer.sh").exists());
     if let Some(bin) = draft.variable("ZOOBINDIR").map(PathBuf::from).or(beside) {
         preset("ZOOBINDIR", &bin);
         preset("ZOOKEEPER_PREFIX", &bin.join(".."));
@@ -158,7 +158,7 @@ fn follow(draft: &mut Draft, folder: &Path, scripts: &[PathBuf]) -> anyhow::Resu
             path.display().to_string(),
         );
         if draft.is_ignored(&name) {
-            if latin1::read(path).is_ok_and(|text| RELEVANT.iter().any(|it| text.contains(it))) {
+            if latin1::read(path).is_ok_and(|text| RELEVANT.iter().any(|relevant| text.contains(relevant))) {
                 draft.differs(format_args!(
                     "the flags for ZooKeeper in {file} are ignored"
                 ));
@@ -174,7 +174,7 @@ fn follow(draft: &mut Draft, folder: &Path, scripts: &[PathBuf]) -> anyhow::Resu
             outcome = lenient.follow_leniently(&script, &file);
             if OF_ZOOKEEPER
                 .iter()
-                .any(|it| lenient.values.get(*it) != shell.values.get(*it))
+                .any(|name| lenient.values.get(*name) != shell.values.get(*name))
             {
                 draft.note(
                     &Entry::new(&name, "", &file),

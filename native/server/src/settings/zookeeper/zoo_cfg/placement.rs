@@ -38,14 +38,14 @@ impl Placement {
         if let Some(dynamic) = all.remove("dynamicConfigFile") {
             all.extend(read(&dynamic)?);
         }
-        let directory = |key| all.get(key).filter(|it| !it.is_empty()).cloned();
+        let directory = |key| all.get(key).filter(|value| !value.is_empty()).cloned();
         let data_dir = directory("dataDir");
         let data_dir = data_dir.ok_or_else(|| format!("{file} of process {pid} has no dataDir"))?;
 
         let answered = keys(conf.as_bytes()).unwrap_or_default();
         let myid = fs::read_to_string(process.resolve(&format!("{data_dir}/myid"))).ok();
         let id = answered.get("serverId").or(myid.as_ref());
-        let id = id.and_then(|it| it.lines().next()?.trim().parse().ok());
+        let id = id.and_then(|text| text.lines().next()?.trim().parse().ok());
         let mut lines = server_lines(&answered);
         if lines.is_empty() {
             lines = server_lines(&all);
@@ -56,7 +56,7 @@ impl Placement {
         };
         Ok(Self {
             id,
-            servers: lines.iter().map(|(id, it)| (*id, server(it))).collect(),
+            servers: lines.iter().map(|(id, line)| (*id, server(line))).collect(),
             election_port: id.and_then(|id| Some(lines.get(&id)?.election_port)),
             log_dir: directory("dataLogDir").unwrap_or_else(|| data_dir.clone()),
             data_dir,

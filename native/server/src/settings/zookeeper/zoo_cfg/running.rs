@@ -84,7 +84,7 @@ impl Running {
     /// The settings file of a process, which every launcher passes as the last argument.
     pub(crate) fn settings_file(process: &ServerProcess) -> Option<String> {
         let last = Arguments::new(process).command_line().pop();
-        last.filter(|it| !it.ends_with(".jar") && process.resolve(it).is_file())
+        last.filter(|argument| !argument.ends_with(".jar") && process.resolve(argument).is_file())
     }
 
     /// `conf` is the server's answer to that word, if it has one.
@@ -96,7 +96,7 @@ impl Running {
         let name = Self::settings_file(&process)
             .ok_or_else(|| format!("{origin} names no settings file that exists"))?;
         let [first, second, last] =
-            OF_JAVA.map(|name| words(process.variables.get(name).map_or("", |it| it), true));
+            OF_JAVA.map(|name| words(process.variables.get(name).map_or("", |value| value), true));
         let mut arguments = Arguments::new(&process);
         let second = arguments.expand(&second, "@", argument_file::parse);
         let flags = [first, second, arguments.command_line(), last].concat();
@@ -104,7 +104,7 @@ impl Running {
             text.lines().flat_map(|line| words(line, true)).collect()
         });
         let property = format!("-D{}=", jaas::PROPERTY);
-        if let Some(value) = flags.iter().rev().find_map(|it| it.strip_prefix(&property)) {
+        if let Some(value) = flags.iter().rev().find_map(|flag| flag.strip_prefix(&property)) {
             arguments.check_age("JAAS file", jaas::path_in(value));
         }
         let entry = |flag: &String| Entry::new("the command line", flag, &origin);
@@ -126,10 +126,10 @@ impl Running {
         let ports = self.process.sockets.iter().filter_map(|socket| {
             let (port, number) = (socket.port(), socket.port().to_string());
             let names_it = |text: &&String| {
-                let mut numbers = text.split(|it: char| !it.is_ascii_digit());
-                numbers.any(|it| it == number)
+                let mut numbers = text.split(|letter: char| !letter.is_ascii_digit());
+                numbers.any(|digits| digits == number)
             };
-            let flag = self.flags.iter().map(|it| &it.value).find(names_it);
+            let flag = self.flags.iter().map(|flag| &flag.value).find(names_it);
             let purpose = match flag {
                 _ if self.placement.election_port == Some(port) => Some("elections"),
                 Some(flag) if flag.starts_with("-Dcom.sun.management.jmxremote") => Some("JMX"),

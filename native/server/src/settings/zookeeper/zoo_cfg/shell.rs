@@ -46,7 +46,7 @@ impl Shell {
         for mut command in commands(script) {
             let command = command.as_mut().map_err(|line| *line)?;
             command.is_certain &= !may_have_returned;
-            may_have_returned |= command.words.iter().any(|it| self.expand(it) == "return")
+            may_have_returned |= command.words.iter().any(|word| self.expand(word) == "return")
                 && !command.is_in_function;
             self.run(command, file).ok_or(command.line)?;
         }
@@ -65,17 +65,17 @@ impl Shell {
             (own != "IFS").then_some(())
         };
         // `${NAME:=VALUE}` and `$((NAME=1))` assign too.
-        for inner in command.words.iter().flat_map(|it| it.split('$').skip(1)) {
+        for inner in command.words.iter().flat_map(|word| word.split('$').skip(1)) {
             if inner.starts_with(['{', '('])
                 && let Some((name, _)) = inner.split_once('=')
             {
                 set(self, name.trim_matches(['{', '(', ':', ' ']), None)?;
             }
         }
-        let count = command.words.iter().map_while(|it| assignment(it)).count();
+        let count = command.words.iter().map_while(|word| assignment(word)).count();
         let (prefix, rest) = command.words.split_at(count);
-        let words = Vec::from_iter(rest.iter().map(|it| self.expand(it)));
-        for (name, value) in prefix.iter().filter_map(|it| assignment(it)) {
+        let words = Vec::from_iter(rest.iter().map(|word| self.expand(word)));
+        for (name, value) in prefix.iter().filter_map(|word| assignment(word)) {
             let value = rest.is_empty().then(|| self.expand(value));
             set(self, name, value.as_deref())?;
         }
@@ -84,9 +84,9 @@ impl Shell {
         };
         let is_plain = rest[1..]
             .iter()
-            .all(|it| assignment(it).is_some() || it.chars().all(is_of_name));
+            .all(|word| assignment(word).is_some() || word.chars().all(is_of_name));
         match program.as_str() {
-            "command" if arguments.first().is_some_and(|it| it == "-v") => {}
+            "command" if arguments.first().is_some_and(|argument| argument == "-v") => {}
             "." | "source" | "eval" | "alias" | "builtin" | "command" | "trap" => return None,
             _ if rest[0].contains(['$', '`']) && !program.starts_with('/') => return None,
             "export" | "unset" if !is_plain => return None,
@@ -98,7 +98,7 @@ impl Shell {
                     }
                     if command.is_certain {
                         self.exported
-                            .insert(pair.map_or(&**argument, |it| it.0).into());
+                            .insert(pair.map_or(&**argument, |pair| pair.0).into());
                     }
                 }
             }
@@ -144,7 +144,7 @@ impl Shell {
                 _ if quote == Some(next) => quote = None,
                 _ if quote == Some('\'') => text.push(next),
                 ('\\', Some(escaped)) if quote.is_none() || "$`\"\\\n".contains(escaped) => {
-                    text.extend(after.filter(|it| *it != '\n'));
+                    text.extend(after.filter(|letter| *letter != '\n'));
                     at += escaped.len_utf8();
                 }
                 ('$', Some('{')) => {
@@ -163,13 +163,13 @@ impl Shell {
                 ('$', None | Some(')' | '/' | ' ')) => text.push(next),
                 ('$', _) => {
                     let name = word[at..]
-                        .split(|it| !is_of_name(it))
+                        .split(|letter| !is_of_name(letter))
                         .next()
                         .unwrap_or_default();
                     at += name.len();
                     // The name may go on in the next line.
                     let is_split = word[at..].starts_with("\\\n")
-                        && word[at + 2..].starts_with(|it| is_of_name(it) || it == '\\');
+                        && word[at + 2..].starts_with(|letter| is_of_name(letter) || letter == '\\');
                     text += &self.parameter(if is_split { "" } else { name });
                 }
                 _ if quote.is_some() => text.push(next),
@@ -188,7 +188,7 @@ impl Shell {
         let (name, default) = inner.split_once(":-").unwrap_or((inner, ""));
         match self.values.get(name) {
             _ if !is_name(name) => UNKNOWN.into(),
-            None if IMPLICIT.split(' ').any(|it| it == name) => UNKNOWN.into(),
+            None if IMPLICIT.split(' ').any(|implicit| implicit == name) => UNKNOWN.into(),
             Some(value) if !value.is_empty() => value.clone(),
             _ if default.contains(['$', '`', '"', '\'', '\\', '~']) => UNKNOWN.into(),
             _ => default.into(),
@@ -203,7 +203,7 @@ fn assignment(word: &str) -> Option<(&str, &str)> {
 }
 
 fn is_name(text: &str) -> bool {
-    text.starts_with(|it: char| !it.is_ascii_digit()) && text.chars().all(is_of_name)
+    text.starts_with(|letter: char| !letter.is_ascii_digit()) && text.chars().all(is_of_name)
 }
 
 const fn is_of_name(character: char) -> bool {

@@ -88,7 +88,7 @@ fn entries(draft: &mut Draft, path: &Path) -> anyhow::Result<Vec<Entry>> {
     let is_inherited = draft.predecessor.is_inherited;
     for meant in lenient
         .iter()
-        .filter(|it| !exact.as_ref().is_ok_and(|all| all.contains(it)))
+        .filter(|entry| !exact.as_ref().is_ok_and(|all| all.contains(entry)))
         .map(entry)
     {
         let reading = if is_inherited {

@@ -35,8 +35,8 @@ pub(super) async fn complete(
         access,
     }: &Servers,
 ) {
-    let entry = statuses(answers).find(|(at, it)| given.contains(at) && it.cluster.is_some());
-    let Some((entry, base)) = entry.map(|(at, it)| (at.clone(), it.clone())) else {
+    let entry = statuses(answers).find(|(at, status)| given.contains(at) && status.cluster.is_some());
+    let Some((entry, base)) = entry.map(|(at, status)| (at.clone(), status.clone())) else {
         return;
     };
     let is_ours = |status: &Status| status.cluster == base.cluster;
@@ -51,7 +51,7 @@ pub(super) async fn complete(
     let Some(cluster) = cluster.filter(|report| report.cluster == base.cluster) else {
         return;
     };
-    let member = |id| cluster.members.iter().find(|it| Some(it.id) == id);
+    let member = |id| cluster.members.iter().find(|member| Some(member.id) == id);
     let relayed = |id| reported(member(Some(id))?, &base);
     let is_foreign = |answer: &Result<Answer, NoStatus>| {
         answer
@@ -72,7 +72,7 @@ pub(super) async fn complete(
     }
     if is_mixed_up {
         answers
-            .retain(|at, it| given.contains(at) || it.as_ref().is_ok_and(|it| is_ours(&it.status)));
+            .retain(|at, result| given.contains(at) || result.as_ref().is_ok_and(|answer| is_ours(&answer.status)));
     }
     for (id, address) in missing {
         let answer = answers.entry(address.to_owned());

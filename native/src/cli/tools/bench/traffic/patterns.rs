@@ -73,13 +73,13 @@ impl<'a> Client<'a> {
             }
             Pattern::State => self.repeat(|link, own| {
                 let requests = [&write, &read, &read, &read];
-                requests.iter().try_for_each(|it| ask(link, it, own))
+                requests.iter().try_for_each(|request| ask(link, request, own))
             }),
             Pattern::Multi => {
                 let paths = Vec::from_iter((0..BATCH).map(|at| format!("{}/n{at}", self.own)));
                 let multis = [run.args.create(&run.value), Template::delete()]
                     .map(|op| Template::multi(paths.iter().map(|path| (&op, &**path))));
-                self.repeat(|link, _| multis.iter().try_for_each(|it| ask(link, it, "")))
+                self.repeat(|link, _| multis.iter().try_for_each(|multi| ask(link, multi, "")))
             }
             Pattern::Insert => self.insert(&write),
             Pattern::Sessions => {

@@ -20,11 +20,11 @@ impl World {
         self.wanted.remove(&id);
         let mut asked = None;
         self.work_until(|world| {
-            let Some(members) = world.leader().map(|it| it.machine().members().clone()) else {
+            let Some(members) = world.leader().map(|leader| leader.machine().members().clone()) else {
                 return false;
             };
             // A new leader holds an inherited removal back, until the operator asks again.
-            let term = world.leader().map(|it| it.term());
+            let term = world.leader().map(|leader| leader.term());
             let is_due = members.wanted().member(id).is_some()
                 || members.settled().member(id).is_some() && asked != term;
             if is_due && world.change(id, None).is_some() {
@@ -90,7 +90,7 @@ impl World {
         self.work_until(|world| {
             world
                 .status(id)
-                .is_some_and(|it| it.phase == Phase::Joining)
+                .is_some_and(|status| status.phase == Phase::Joining)
         })?;
         Ok(id)
     }

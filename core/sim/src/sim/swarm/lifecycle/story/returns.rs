@@ -37,7 +37,7 @@ impl World {
         (server.record, server.is_old_copy) = (record, server.disk.put_back());
         self.start(id, Intent::Serve);
         self.pass(Span::from_ms(5_000))?;
-        if self.view(id).is_some_and(|it| it.outage().is_none()) {
+        if self.view(id).is_some_and(|view| view.outage().is_none()) {
             let text = format!("server {id} serves from an older image of its disk");
             self.breach(Property::ShortLogStopsStart, text);
         }
@@ -78,8 +78,8 @@ impl World {
             self.network.cut_off.clear();
             self.pass(Span::from_ms(3_000))?;
             self.may_split = None;
-            let is_marked = self.status(id).is_some_and(|it| it.phase == Phase::OldCopy);
-            if !is_marked || self.view(id).is_none_or(|it| it.leader().is_some()) {
+            let is_marked = self.status(id).is_some_and(|status| status.phase == Phase::OldCopy);
+            if !is_marked || self.view(id).is_none_or(|view| view.leader().is_some()) {
                 let text = format!("server {id} does not stand aside as an old copy");
                 self.breach(Property::ShortLogStopsStart, text);
             }
@@ -160,7 +160,7 @@ mod tests {
             .and_then(|()| world.put_back_sole_voter())
             .and_then(|()| world.settle());
         assert_eq!(flow.is_err(), world.outcome.failure.is_some());
-        world.outcome.failure.map(|it| it.name)
+        world.outcome.failure.map(|failure| failure.name)
     }
 
     #[test]

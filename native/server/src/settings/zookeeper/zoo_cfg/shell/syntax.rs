@@ -95,7 +95,7 @@ impl<'a> Parser<'a> {
         loop {
             let rest = self.rest.trim_start_matches([' ', '\t']);
             let starting =
-                |all: &[&'static str]| all.iter().copied().find(|it| rest.starts_with(it));
+                |all: &[&'static str]| all.iter().copied().find(|prefix| rest.starts_with(prefix));
             if let Some(end) = starting(&SEPARATORS).or(rest.is_empty().then_some("")) {
                 self.rest = &rest[end.len()..];
                 return Some((words, end));
@@ -111,7 +111,7 @@ impl<'a> Parser<'a> {
                     .or_else(|| word_end(rest, 0, None))?];
                 // A carriage return would become part of a value, which nobody means.
                 let hides_command =
-                    redirection.is_some() && words.iter().all(|it: &&str| it.contains('='));
+                    redirection.is_some() && words.iter().all(|word: &&str| word.contains('='));
                 if rest.starts_with("<<") || word.contains('\r') || hides_command {
                     return None;
                 }

@@ -106,8 +106,8 @@ fn enforce_schemes(draft: &mut Draft) {
     let providers = draft.take_all(|key| key.starts_with("authProvider."));
     let offers_sasl = providers
         .iter()
-        .any(|it| it.value.ends_with(".SASLAuthenticationProvider"));
-    providers.into_iter().for_each(|it| draft.add(it));
+        .any(|provider| provider.value.ends_with(".SASLAuthenticationProvider"));
+    providers.into_iter().for_each(|provider| draft.add(provider));
     if (offers_sasl || draft.value("enforce-auth").as_deref() == Some("sasl"))
         && !draft.is_set("sasl-user")
         && !draft.is_set("kerberos-keytab")

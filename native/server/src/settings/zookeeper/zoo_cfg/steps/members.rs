@@ -34,11 +34,11 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn identify(
     let is_distributed = 1 < servers.len() || !servers.is_empty() && (is_never_alone || has_others);
     let mut named = own_id(draft, directory.as_deref())?;
     // Debian ships a sentence in this file, and a standalone 3.4 never reads it.
-    let is_unused = |it: &mut Entry| {
+    let is_unused = |entry: &mut Entry| {
         servers.is_empty()
             && !has_others
-            && it.origin.ends_with("myid")
-            && parse_id(&it.value).is_none()
+            && entry.origin.ends_with("myid")
+            && parse_id(&entry.value).is_none()
     };
     if let Some(entry) = named.take_if(is_unused) {
         draft.note(
@@ -104,7 +104,7 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
     }
     draft.set("data", directory.join("otterkeeper").display());
     draft.predecessor.data_dir = Some(directory.clone());
-    if let Some(entry) = draft.take("dataLogDir").filter(|it| !it.value.is_empty()) {
+    if let Some(entry) = draft.take("dataLogDir").filter(|entry| !entry.value.is_empty()) {
         draft.note(
             &entry,
             "is used only for the import: the log is stored in --data",
@@ -119,7 +119,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn guard_empty_start(draft: &mut Dra
     let mut cause = |key| {
         draft
             .take_off(key)
-            .map(|it| format!("{key} is false ({})", it.origin))
+            .map(|entry| format!("{key} is false ({})", entry.origin))
     };
     let (directory, data) = (cause("datadir.autocreate"), cause("db.autocreate"));
     (
@@ -174,7 +174,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, ense
     if !ensemble.is_distributed {
         return;
     }
-    let observers = ensemble.servers.iter().filter(|(_, it)| it.0.is_observer);
+    let observers = ensemble.servers.iter().filter(|(_, server)| server.0.is_observer);
     let observers = observers.map(|(id, (line, _))| (NodeId::of_server(*id), line.address()));
     draft.predecessor.observers = observers.collect();
     if let Some((line, _)) = ensemble.own_line() {

@@ -33,8 +33,8 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
     draft.predecessor.clients = draft
         .settings
         .get("zk-listen")
-        .map(|it| it.concat())
-        .filter(|it| it != "off");
+        .map(|values| values.concat())
+        .filter(|address| address != "off");
     if ensemble.is_distributed {
         confine_clients(draft);
     }
@@ -51,7 +51,7 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
         !draft.is_given(name)
             && draft
                 .value(name)
-                .is_some_and(|it| host_of(&it) == "0.0.0.0")
+                .is_some_and(|address| host_of(&address) == "0.0.0.0")
     });
     if !draft.predecessor.is_inherited {
         draft.predecessor.dual_stack = ports;
@@ -68,7 +68,7 @@ fn confine_clients(draft: &mut Draft) {
     let listen = draft.value("listen").unwrap_or_default();
     let mut ports = ["zk-listen", "zk-tls-listen"]
         .into_iter()
-        .filter_map(|it| draft.value(it));
+        .filter_map(|name| draft.value(name));
     if ports.any(|port| covers(&port, &listen)) || draft.is_given("local-clients-only") {
         return;
     }
@@ -151,7 +151,7 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
 
 /// Whether whoever reaches `listen` reaches the port for clients too.
 pub(in crate::settings::zookeeper::zoo_cfg) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
-    let [clients, listen] = ["zk-listen", "listen"].map(|it| draft.value(it).unwrap_or_default());
+    let [clients, listen] = ["zk-listen", "listen"].map(|name| draft.value(name).unwrap_or_default());
     covers(&clients, &listen) || is_loopback(&clients) && is_loopback(&listen)
 }
 
