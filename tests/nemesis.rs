@@ -111,7 +111,10 @@ fn a_sync_that_does_nothing_is_caught() {
         }
     });
     let wrong = verdict(&machines, notes);
-    assert!(wrong.iter().any(|text| text.contains("is lost")), "{wrong:?}");
+    assert!(
+        wrong.iter().any(|text| text.contains("is lost")),
+        "{wrong:?}"
+    );
 }
 
 /// Runs a cluster for some seconds, in rounds that are judged one by one.

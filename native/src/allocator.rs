@@ -79,7 +79,9 @@ mod tests {
 
     #[test]
     fn every_alignment_is_respected() {
-        for (shift, size) in (0..13).flat_map(|shift| [1, 24, 200, 2_560].map(|offset| (shift, offset))) {
+        for (shift, size) in
+            (0..13).flat_map(|shift| [1, 24, 200, 2_560].map(|offset| (shift, offset)))
+        {
             let layout = Layout::from_size_align(size, 1 << shift).unwrap();
             // SAFETY: the size is not zero, and each block is freed once.
             unsafe {

@@ -161,7 +161,8 @@ fn every_traffic_pattern_runs_and_a_refusal_ends_it() {
     };
     let runs = |pattern: &str, target: &str| {
         // On a busy machine, no round may end in so short a time.
-        let is_decided = |output: &Output| !String::from_utf8_lossy(&output.stderr).contains("no round");
+        let is_decided =
+            |output: &Output| !String::from_utf8_lossy(&output.stderr).contains("no round");
         let output = wait_until("a round ends", || bench(pattern, target), is_decided);
         assert!(output.status.success(), "{pattern}: {output:?}");
         let report: Value = serde_json::from_slice(&output.stdout).expect("it is JSON");

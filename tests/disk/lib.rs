@@ -101,7 +101,9 @@ fn while_reading(file: c_int, bytes: Range<u64>) -> Fault {
     match block.and_then(|block| block.split_once(' ')) {
         Some((inode, offset))
             if inode.parse() == Ok(describe(file).st_ino)
-                && offset.parse::<u64>().is_ok_and(|offset| bytes.contains(&offset)) =>
+                && offset
+                    .parse::<u64>()
+                    .is_ok_and(|offset| bytes.contains(&offset)) =>
         {
             Err(libc::EIO)
         }

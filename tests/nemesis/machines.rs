@@ -136,7 +136,10 @@ impl Machines {
 
     fn claim_next(&self, mut next: impl FnMut() -> usize) -> Claim<'_> {
         let claim = core::cell::Cell::new(None);
-        let attempt = || self.try_claim(next()).map(|claimed| claim.set(Some(claimed)));
+        let attempt = || {
+            self.try_claim(next())
+                .map(|claimed| claim.set(Some(claimed)))
+        };
         wait_until("a member is free", attempt, Option::is_some);
         claim.take().expect("it was claimed")
     }

@@ -82,7 +82,9 @@ impl<'a> Strike<'a> {
         let claims: Vec<Claim<'_>> = if fault == Fault::Blackout {
             members.map(|member| machines.claim(member)).collect()
         } else {
-            members.filter_map(|member| machines.try_claim(member)).collect()
+            members
+                .filter_map(|member| machines.try_claim(member))
+                .collect()
         };
         let members = Vec::from_iter(claims.iter().map(|claim| claim.member));
         if fault == Fault::Blackout {
@@ -166,7 +168,11 @@ impl<'a> Strike<'a> {
             self.remove(member);
             self.add_anew(member, &["--learner"]);
         }
-        wait_until("the member serves", || machines.serves(member), |serves| *serves);
+        wait_until(
+            "the member serves",
+            || machines.serves(member),
+            |serves| *serves,
+        );
         let mut servers = machines.zk.clone();
         servers.rotate_left(member);
         let mut contenders = self.contenders.lock().expect("only one schedule uses them");

@@ -19,7 +19,9 @@ use crate::zookeeper::java::against::compare::DIFFERENCES;
 /// The top folders with sources: those that hold packages, and the page's static files.
 fn source_folders() -> BTreeSet<String> {
     let packages = Workspace::read().packages;
-    let tops = packages.iter().filter_map(|package| package.folder.split('/').next());
+    let tops = packages
+        .iter()
+        .filter_map(|package| package.folder.split('/').next());
     tops.chain(["www"]).map(str::to_owned).collect()
 }
 

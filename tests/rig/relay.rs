@@ -195,7 +195,9 @@ impl Relay {
         });
         spawn(move || {
             let callers = listener.incoming().flatten();
-            for near in callers.take_while(|_| is_open.lock().is_ok_and(|sockets| sockets.is_some())) {
+            for near in
+                callers.take_while(|_| is_open.lock().is_ok_and(|sockets| sockets.is_some()))
+            {
                 let connect = Arc::clone(&connect);
                 spawn(move || connect(near));
             }

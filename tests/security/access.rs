@@ -151,7 +151,8 @@ impl Server {
             let reply = caller.operation(op, fields).await.unwrap_or_default();
             assert!(!reply.contains("BAD_REQUEST"), "{op}: {reply}");
             let refusals = ["NO_AUTH", "SESSION_CLOSED_REQUIRE_SASL_AUTH"];
-            let is_open = !reply.is_empty() && !refusals.iter().any(|refusal| reply.contains(refusal));
+            let is_open =
+                !reply.is_empty() && !refusals.iter().any(|refusal| reply.contains(refusal));
             check(op, may(gives), (is_open, reply));
         }
         wrong

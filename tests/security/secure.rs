@@ -228,7 +228,11 @@ fn secrets_change_by_rolling_restarts() {
     let mut cluster = Cluster::launch(3, &as_str(&flags("old", &[])));
     let server = cluster.member(0).http.clone();
     let is_admin = |token| run_plain(&server, &["backup", "-", "--admin-token", token]).0;
-    wait_until("the cluster serves", || is_admin("old"), |is_admin| *is_admin);
+    wait_until(
+        "the cluster serves",
+        || is_admin("old"),
+        |is_admin| *is_admin,
+    );
     let writer = Writer::start(&cluster, "write", None);
     for (own, others) in [
         ("old", &["spare", "new"][..]),

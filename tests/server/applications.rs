@@ -214,7 +214,9 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
         );
         observer.ask(json!({"op": "exists", "path": "/lock"}))
     };
-    wait_until("the lock is free", look, |reply| reply["error"] == "NO_NODE");
+    wait_until("the lock is free", look, |reply| {
+        reply["error"] == "NO_NODE"
+    });
     assert!(asked.elapsed() >= Duration::from_secs(6));
     assert_eq!(delete(""), 404);
 }

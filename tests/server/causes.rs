@@ -128,7 +128,9 @@ fn the_rate_limit_is_named() {
     let cluster = Cluster::start_with(1, &["--requests-per-second=1"]);
     let mut socket = Socket::with_session(&cluster);
     let read = || socket.ask(json!({ "op": "get", "path": "/" }));
-    let reply = wait_until("it is throttled", read, |reply| reply["error"] == "THROTTLED_OP");
+    let reply = wait_until("it is throttled", read, |reply| {
+        reply["error"] == "THROTTLED_OP"
+    });
     assert!(
         reply.to_string().contains("--requests-per-second"),
         "{reply}"
@@ -186,7 +188,9 @@ fn a_binary_client_can_read_a_bye_before_its_first_frame() {
     let mut cluster = Cluster::start(2);
     cluster.kill(1);
     let ready = || http(&cluster.member(0).http, "GET", "/readyz");
-    wait_until("it has no leader", ready, |reply| matches!(reply, Some((503, _))));
+    wait_until("it has no leader", ready, |reply| {
+        matches!(reply, Some((503, _)))
+    });
     let frame = Socket::open_at(&cluster, "/ws?causes").0.read().unwrap();
     let bye = decode_server(&frame.into_data());
     assert!(matches!(bye, Ok(ServerFrame::Bye(_))), "{bye:?}");
@@ -232,7 +236,9 @@ fn mirror() -> Cluster {
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     let ready = || http(&cluster.member(0).http, "GET", "/readyz");
-    wait_until("it is ready", ready, |reply| matches!(reply, Some((200, _))));
+    wait_until("it is ready", ready, |reply| {
+        matches!(reply, Some((200, _)))
+    });
     cluster
 }
 

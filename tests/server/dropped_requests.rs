@@ -15,7 +15,9 @@ use super::lifecycle::{add, get, run, wait_for_state};
 #[track_caller]
 fn wait_for_metric(cluster: &Cluster, number: usize, name: &str, value: u64) {
     let look = || metric(&cluster.member(number).http, name);
-    wait_until(&format!("{name} is {value}"), look, |found| *found == Some(value));
+    wait_until(&format!("{name} is {value}"), look, |found| {
+        *found == Some(value)
+    });
 }
 
 /// Starts a `cluster` command, and signals the `victims` just before its change reaches `leader`.

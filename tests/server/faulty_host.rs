@@ -29,7 +29,8 @@ fn a_member_is_not_ready_while_its_disk_is_full() {
     let mut cluster = Cluster::prepare(3, &[]);
     let switch = cluster.folder().join("disk");
     cluster.run_with(0, |command| {
-        command.env("LD_PRELOAD", library)
+        command
+            .env("LD_PRELOAD", library)
             .env("OTTERKEEPER_DISK", &switch)
     });
     (1..3).for_each(|number| cluster.run(number));
@@ -55,7 +56,9 @@ fn a_member_with_a_wrong_clock_is_not_made_leader() {
     let mut cluster = Cluster::prepare(3, &[]);
     cluster.set_variable("FAKETIME_DONT_FAKE_MONOTONIC", "1");
     cluster.set_variable("DONT_FAKE_MONOTONIC", "1");
-    cluster.run_with(0, |command| command.env("LD_PRELOAD", library).env("FAKETIME", "+1d"));
+    cluster.run_with(0, |command| {
+        command.env("LD_PRELOAD", library).env("FAKETIME", "+1d")
+    });
     (1..3).for_each(|number| cluster.run(number));
     for number in 0..3 {
         let log = || cluster.log(number);

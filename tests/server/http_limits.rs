@@ -108,7 +108,11 @@ fn a_head_has_room_for_a_large_token_and_no_more() {
 fn reads_and_exports_obey_the_rate_limit() {
     let cluster = Cluster::start_with(1, &["--requests-per-second=1", TOKEN]);
     for line in [READ, "POST /api/v1/export", WRITE] {
-        let reply = wait_until(line, || send(request(&cluster, line)), |reply| reply.code == 503);
+        let reply = wait_until(
+            line,
+            || send(request(&cluster, line)),
+            |reply| reply.code == 503,
+        );
         assert_eq!(reply.json()["error"], "THROTTLED_OP");
         assert!(reply.body.contains("--requests-per-second"), "{reply:?}");
         assert!(reply.head.contains("retry-after: 1"), "{reply:?}");

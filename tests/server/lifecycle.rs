@@ -152,7 +152,9 @@ fn its_own_cluster_id_undoes_a_yield_and_prevents_the_next() {
     let mut cluster = yielded();
     let id = get(&cluster, 0, "/api/v1/status")["cluster"].take();
     cluster.stop(0);
-    cluster.run_with(0, |command| command.args(["--cluster-id", id.as_str().unwrap()]));
+    cluster.run_with(0, |command| {
+        command.args(["--cluster-id", id.as_str().unwrap()])
+    });
     wait_until(
         "the alarm is raised",
         || doctor(&cluster, 0),

@@ -56,7 +56,10 @@ fn says(server: &str, command: &str, code: i32, part: &str) -> String {
         let (code, output, errors) = feed(server, &Vec::from_iter(command.split(' ')), b"");
         (code, output + &errors)
     };
-    wait_until(command, run, |outcome| outcome.0 == Some(code) && outcome.1.contains(part)).1
+    wait_until(command, run, |outcome| {
+        outcome.0 == Some(code) && outcome.1.contains(part)
+    })
+    .1
 }
 
 #[test]

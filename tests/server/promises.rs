@@ -16,7 +16,8 @@ struct Session {
 impl Session {
     fn open(address: &str, earlier: Option<&Self>) -> Self {
         let mut wire = Wire::open(address).expect("it listens");
-        let (id, password) = earlier.map_or((0, &[0; 16][..]), |session| (session.id, &session.password));
+        let (id, password) =
+            earlier.map_or((0, &[0; 16][..]), |session| (session.id, &session.password));
         wire.send(&Jute::resume(0, 30_000, id, password).framed());
         let granted = wire.frame().expect("a session");
         let mut granted = Reader(&granted[8..]);

@@ -31,7 +31,10 @@ fn turn_of_snapshot(cluster: &Cluster, member: usize, bytes: u64) -> u64 {
     let find = || {
         let files = fs::read_dir(cluster.data(member).join("snapshots")).unwrap();
         let mut files = files.flatten().flat_map(|file| file.metadata());
-        files.find(|metadata| metadata.len() > bytes)?.modified().ok()
+        files
+            .find(|metadata| metadata.len() > bytes)?
+            .modified()
+            .ok()
     };
     let written = wait_until("the snapshot is written", find, Option::is_some).unwrap();
     written.duration_since(UNIX_EPOCH).unwrap().as_secs() / 5

@@ -50,7 +50,10 @@ fn silent_connections_give_up_their_files() {
     limit_files(cluster.process(0), 256);
     let (zk, web) = (cluster.member(0).zk.clone(), cluster.member(0).http.clone());
     let clients = silent(&web, 400);
-    assert_eq!(http(&web, "GET", "/healthz").map(|reply| reply.0), Some(200));
+    assert_eq!(
+        http(&web, "GET", "/healthz").map(|reply| reply.0),
+        Some(200)
+    );
     assert!(is_closed(&clients[0]));
     assert_eq!(word(&zk, "ruok"), "imok");
     let _session = Wire::session(&zk, 30_000);

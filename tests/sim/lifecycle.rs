@@ -49,11 +49,12 @@ fn every_lifecycle_keeps_one_history() {
         );
         missing.retain(|episode| !outcome.plan.contains(episode));
         states.extend(outcome.states);
-        failures.extend(
-            outcome
-                .failure
-                .map(|failure| format!("seed {seed}{}: {}: {}", outcome.plan, failure.name, failure.text)),
-        );
+        failures.extend(outcome.failure.map(|failure| {
+            format!(
+                "seed {seed}{}: {}: {}",
+                outcome.plan, failure.name, failure.text
+            )
+        }));
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     assert!(

@@ -95,7 +95,9 @@ fn pipelines_of_both_protocols_share_one_budget() {
     let mut total = admitted();
     let mut expect_admitted = |count| {
         total += count;
-        wait_until("the writes are admitted", admitted, |admitted| *admitted >= total);
+        wait_until("the writes are admitted", admitted, |admitted| {
+            *admitted >= total
+        });
         assert_eq!(admitted(), total);
     };
 

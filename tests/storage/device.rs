@@ -106,7 +106,10 @@ fn assert_damage_is_repaired(mount_options: &str) {
     // The last write shares its page with space that the log has yet to use.
     let segment = file_in(&data.join("log"), "1.wal");
     let bytes = fs::read(&segment).unwrap();
-    let at = bytes.windows(8).position(|window| window == b"precious").unwrap();
+    let at = bytes
+        .windows(8)
+        .position(|window| window == b"precious")
+        .unwrap();
     device.flip(&segment, (at - at % SECTOR) as u64);
     wait_for_finding(&cluster, 0, "log", 1, false);
     for (what, folder, ending) in [

@@ -18,7 +18,9 @@ pub(crate) fn run_away(zk: &str, prefix: &str, bytes: usize, flags: i32) -> Wire
         (0..50).for_each(|xid| wire.request(xid, 1, &create.0));
         let errors = Vec::from_iter((0..50).map(|_| error_of(&wire.frame().unwrap()).unwrap()));
         assert!(
-            errors.iter().all(|error| [0, QUOTA_EXCEEDED].contains(error)),
+            errors
+                .iter()
+                .all(|error| [0, QUOTA_EXCEEDED].contains(error)),
             "{errors:?}"
         );
         if !errors.contains(&0) {
@@ -42,7 +44,9 @@ async fn a_runaway_queue_is_stopped_named_and_drained() {
     cluster.add_settings(3, "memory-bytes = '128MiB'");
     cluster.run_all();
     let limit = || metric(&cluster.member(0).http, "tree_limit_bytes");
-    wait_until("the limit is known", limit, |limit| *limit == Some(16 << 20));
+    wait_until("the limit is known", limit, |limit| {
+        *limit == Some(16 << 20)
+    });
     cluster.command(0, "queue put jobs first");
     run_away(
         &cluster.member(0).zk,

@@ -176,7 +176,10 @@ fn an_end_that_cannot_be_proved_is_reported() {
 
     // The group that seals the log is readable, but no entry follows the gap.
     let bytes = fs::read(&log).unwrap();
-    let last_write = bytes.windows(100).position(|window| window == [b'y'; 100]).unwrap();
+    let last_write = bytes
+        .windows(100)
+        .position(|window| window == [b'y'; 100])
+        .unwrap();
     wipe_sector(&log, last_write as u64 + 5_000);
     assert_uncertain(&cluster, 1);
 

@@ -12,7 +12,10 @@ use otterkeeper_tests::process::{Cluster, metric, skip, wait_until};
 /// The first file in a folder whose name ends like this.
 pub(crate) fn file_in(folder: &Path, ending: &str) -> PathBuf {
     let find = || {
-        let paths = fs::read_dir(folder).unwrap().flatten().map(|entry| entry.path());
+        let paths = fs::read_dir(folder)
+            .unwrap()
+            .flatten()
+            .map(|entry| entry.path());
         paths
             .filter(|path| path.to_string_lossy().ends_with(ending))
             .min()

@@ -62,7 +62,8 @@ fn lists_have_the_same_bytes_and_the_same_checks_on_every_route() {
     create_children(wire, "", &top);
     for (parent, count) in parents {
         let path = format!("/{parent}");
-        let names = Vec::from_iter((0..count).map(|number| format!("{}{number}", "é".repeat(number % 7))));
+        let names =
+            Vec::from_iter((0..count).map(|number| format!("{}{number}", "é".repeat(number % 7))));
         create_children(wire, &path, &names);
         assert_lists(wire, &path, names);
 

@@ -37,7 +37,9 @@ fn start(flags: &[&str]) -> Cluster {
     (0..2).for_each(|at| cluster.run_from_zoo_cfg(at, &lines));
     for at in 0..2 {
         let ready = || http(&cluster.member(at).http, "GET", "/readyz");
-        wait_until("it is ready", ready, |reply| matches!(reply, Some((200, _))));
+        wait_until("it is ready", ready, |reply| {
+            matches!(reply, Some((200, _)))
+        });
     }
     cluster
 }

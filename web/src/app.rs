@@ -278,8 +278,15 @@ fn connect(handle: &ModelHandle) {
 /// The name of the browser's tab, and of its entry in the history.
 fn title(model: &Model) -> String {
     let (course, words) = (&model.course, &model.words);
-    let lesson = course.lesson.as_ref().map(|progress| words.get(&progress.key()));
-    let board = course.attempt.as_ref().map(|attempt| attempt.board).or(model.scene());
+    let lesson = course
+        .lesson
+        .as_ref()
+        .map(|progress| words.get(&progress.key()));
+    let board = course
+        .attempt
+        .as_ref()
+        .map(|attempt| attempt.board)
+        .or(model.scene());
     match lesson.or(board.map(|board| words.get(board.key()))) {
         _ if model.is_real() => "Otterkeeper".into(),
         Some(name) => format!("{name} \u{b7} Otterkeeper"),

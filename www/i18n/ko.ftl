@@ -1631,6 +1631,7 @@ live-only-deletes = 디스크 공간이 부족한 노드가 많아 클라이언�
 live-choose = 노드를 클릭하면 보고된 내용을 모두 볼 수 있습니다.
 live-operate = 클러스터 관리
 live-locked = 이전에 입력한 인증 정보를 대체합니다. 클러스터에 필요 없는 항목은 비워 두세요.
+live-no-user = 이 비밀번호의 사용자 이름을 입력하세요.
 live-wrong-token = 이 서버의 관리자 토큰이 아닙니다.
 live-anonymous = 변경 허용됨, 사용자 없음
 live-signed-in = { $user } 사용자로 로그인됨

@@ -170,7 +170,10 @@ mod tests {
         let targets = readme.split("](").skip(1);
         targets
             .map(|rest| rest.split(')').next().unwrap().to_owned())
-            .filter(|target| target.starts_with(REPOSITORY) || !target.starts_with('#') && !target.contains("://"))
+            .filter(|target| {
+                target.starts_with(REPOSITORY)
+                    || !target.starts_with('#') && !target.contains("://")
+            })
             .collect()
     }
 

@@ -62,7 +62,9 @@ impl MemoryStore {
             end = if drop_log { start } else { end.max(start) };
         }
         if let Some(first) = entries.first().map(|entry| entry.id.index.0) {
-            let is_contiguous = (first..).zip(&entries).all(|(at, entry)| entry.id.index.0 == at);
+            let is_contiguous = (first..)
+                .zip(&entries)
+                .all(|(at, entry)| entry.id.index.0 == at);
             if !(start..=end).contains(&first) || !is_contiguous {
                 return Err(StoreError::GapInLog);
             }
@@ -74,7 +76,8 @@ impl MemoryStore {
             self.files.remove_before(image.meta.last.index);
             self.snapshot = Some(image);
         }
-        let position = |log: &VecDeque<Entry>, at| log.partition_point(|entry| entry.id.index.0 < at);
+        let position =
+            |log: &VecDeque<Entry>, at| log.partition_point(|entry| entry.id.index.0 < at);
         self.log.truncate(position(&self.log, end));
         self.log.drain(..position(&self.log, start));
         self.log.extend(entries);

@@ -161,7 +161,11 @@ impl Sim {
         for id in sim.nodes() {
             sim.boot(id);
         }
-        sim.pace(sim.config.workload.map_or(0, |workload| workload.ops_per_second));
+        sim.pace(
+            sim.config
+                .workload
+                .map_or(0, |workload| workload.ops_per_second),
+        );
         sim
     }
 
@@ -476,7 +480,9 @@ impl Sim {
     /// Whether this property has been violated.
     #[must_use]
     pub fn violates(&self, property: Property) -> bool {
-        self.violations.iter().any(|violation| violation.property == property)
+        self.violations
+            .iter()
+            .any(|violation| violation.property == property)
     }
 
     fn has_failed(&self) -> bool {

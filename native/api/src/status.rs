@@ -352,7 +352,9 @@ mod tests {
     fn the_manual_lists_every_kind_of_warning() {
         let page = include_str!("../../../docs/http.md");
         let mut sections = page.split("\n## ");
-        let section = sections.find(|section| section.starts_with("Warnings")).unwrap();
+        let section = sections
+            .find(|section| section.starts_with("Warnings"))
+            .unwrap();
         let rows = section.lines().skip_while(|line| !line.starts_with("|---"));
         let kinds = rows.filter_map(|row| row.strip_prefix("| `")?.split('`').next());
         assert_eq!(Vec::from_iter(kinds), Warning::KINDS);

@@ -486,7 +486,9 @@ async fn first_session(
         }
         let is_unreachable = |server: &String| {
             let mut all = setbacks.iter();
-            all.any(|(known, setback)| known == server && matches!(setback, Setback::Unreachable(_)))
+            all.any(|(known, setback)| {
+                known == server && matches!(setback, Setback::Unreachable(_))
+            })
         };
         if servers.iter().all(is_unreachable) {
             break;

@@ -81,14 +81,7 @@ pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings.extend(cluster.troubles().into_iter().map(trouble));
     findings.extend(links::far_leader(cluster));
     findings.extend(elections::recent(cluster));
-    for (server, status) in &running {
-        if status.state == State::Removed {
-            let text = format!(
-                "{server} was removed from the cluster and serves no clients: stop it and remove its address from the clients' connection strings"
-            );
-            findings.push((Level::Warning, text));
-        }
-    }
+    findings.extend(running.iter().filter_map(|server| removed(*server)));
     for server in stale_addresses(answers) {
         let text = format!(
             "nothing answers at {server}, but all members are running: if that server was removed, \
@@ -118,12 +111,25 @@ pub fn examine(answers: &Answers, cluster: &Cluster) -> Vec<Finding> {
     findings.extend(statuses(answers).flat_map(warnings));
     // A relayed status has no paths.
     findings.extend(reachable(answers).find_map(|(_, status)| largest_subtrees(status)));
-    findings.extend(
-        answers
-            .iter()
-            .filter_map(|(server, answer)| Some(relayed(server, answer.as_ref().ok()?.relayed.as_ref()?))),
-    );
+    findings.extend(answers.iter().filter_map(|(server, answer)| {
+        Some(relayed(server, answer.as_ref().ok()?.relayed.as_ref()?))
+    }));
     findings
+}
+
+/// What can be said of a server that is not a member, and so cannot see the cluster.
+pub fn examine_outsider(server: (&String, &Status)) -> Vec<Finding> {
+    let own = removed(server).into_iter().chain(state(server));
+    own.chain(warnings(server)).collect()
+}
+
+fn removed((server, status): (&String, &Status)) -> Option<Finding> {
+    (status.state == State::Removed).then(|| {
+        let text = format!(
+            "{server} was removed from the cluster and serves no clients: stop it and remove its address from the clients' connection strings"
+        );
+        (Level::Warning, text)
+    })
 }
 
 fn relayed(server: &str, why: &NoStatus) -> Finding {
@@ -216,7 +222,9 @@ fn outage(
 fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Finding> {
     let level = leader.feature_level?;
     let newest = |member: &Member| {
-        let (_, status) = running.iter().find(|(_, status)| status.id == Some(member.id))?;
+        let (_, status) = running
+            .iter()
+            .find(|(_, status)| status.id == Some(member.id))?;
         status.newest_feature_level
     };
     let newest = leader.members.iter().map(newest).min()??;

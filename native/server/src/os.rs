@@ -77,7 +77,11 @@ fn leave_groups() -> nix::Result<()> {
 
 /// Whether both paths lead to one file or directory that exists.
 pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
-    let inode = |path: &Path| path.metadata().ok().map(|metadata| (metadata.dev(), metadata.ino()));
+    let inode = |path: &Path| {
+        path.metadata()
+            .ok()
+            .map(|metadata| (metadata.dev(), metadata.ino()))
+    };
     inode(one).is_some() && inode(one) == inode(other)
 }
 

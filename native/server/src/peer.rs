@@ -235,7 +235,10 @@ impl Network for Shared {
     }
 
     fn disconnect(&self) {
-        self.peers.borrow().values().for_each(|peer| peer.disconnect());
+        self.peers
+            .borrow()
+            .values()
+            .for_each(|peer| peer.disconnect());
     }
 }
 

@@ -66,8 +66,9 @@ impl Settings {
                 .zip(file.0.get(setting.name))
                 .is_some_and(|(a, b)| !setting.is_same(a, b))
         });
-        let conflicts =
-            Vec::from_iter(conflicts.map(|setting| format!("--{} or {}", setting.name, setting.variable())));
+        let conflicts = Vec::from_iter(
+            conflicts.map(|setting| format!("--{} or {}", setting.name, setting.variable())),
+        );
         if file.is_pinned() && !conflicts.is_empty() {
             bail!(
                 "the settings in {} are pinned, but these contradict them:\n  {}\n\
@@ -326,7 +327,9 @@ fn type_name(value: &Value) -> &'static str {
 impl clap::Args for Settings {
     fn augment_args(command: Command) -> Command {
         command.args(table::GROUPS.iter().flat_map(|(heading, settings)| {
-            settings.iter().map(|setting| arg(setting).help_heading(*heading))
+            settings
+                .iter()
+                .map(|setting| arg(setting).help_heading(*heading))
         }))
     }
 

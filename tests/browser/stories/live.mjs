@@ -239,6 +239,8 @@ export function live({ browser }) {
       await servers.start(4);
       const own = await visit(4);
       await own.getByTestId("live-state").filter({ hasText: /state “waiting”.*otterkeeper cluster add/ }).waitFor();
+      await own.getByTestId("live-findings").getByText("this server is in state waiting").waitFor();
+      assert.doesNotMatch(await own.getByTestId("live-findings").innerText(), /no leader/);
       await own.context().close();
       const page = await visit(1);
       await leading(page);

@@ -95,6 +95,11 @@ export function trouble({ browser }) {
       servers.signal(old, "SIGCONT");
       await isLost(page, false);
       await page.waitForSelector(`#node-${old}[data-role="follower"]`);
+      // A replay opens just before the last election, when that node recorded nothing.
+      const saved = page.waitForEvent("download");
+      await page.getByTestId("live-flight-save").click();
+      await drop(page, readFileSync(await (await saved).path()));
+      await page.waitForSelector(`#node-${old}[data-role="unknown"]`);
     });
 
     test("a link that falls silent is noticed, and replaced", async (story) => {
@@ -146,6 +151,18 @@ export function trouble({ browser }) {
       await page.evaluate(axe);
       assert.deepEqual(await barriers(page, "findings"), []);
       await photograph(page, "full", "--server", servers.address(1));
+    });
+
+    test("findings name no path that is for administrators only", async (story) => {
+      const servers = await start(story, ["--admin-token", TOKEN, "--admin-only", "metrics"]);
+      await servers.ask(1, "znodes/customer/child?parents", { method: "PUT", body: "" });
+      servers.run("setquota", "-n", "1", "/customer");
+      const follower = ((await servers.leads()) % 3) + 1;
+      const page = await visit(story, servers.home(follower));
+      await says(page, "live-findings", "quota exceeded in (hidden)");
+      for (const route of ["status", "cluster"]) assert.doesNotMatch(await (await servers.ask(follower, route)).text(), /customer/);
+      await signIn(page, { token: TOKEN });
+      await says(page, "live-findings", "quota exceeded in /customer");
     });
 
     test("without a majority, the cluster and the znodes say why", async (story) => {

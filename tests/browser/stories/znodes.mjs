@@ -315,6 +315,11 @@ export function znodes({ browser }) {
       await page.getByTestId(`live-end-${hex(waiter)}`).waitFor();
       assert.equal(await page.getByTestId("live-rows").locator("tbody tr").count(), 1);
       await says(page, "live-age", "As of");
+      // Confirm appears where End was, and must not take the second click.
+      await page.getByTestId(`live-end-${hex(waiter)}`).click();
+      await page.getByTestId("live-yes").dispatchEvent("click", { detail: 2 });
+      await page.getByTestId("live-no").click();
+      assert.equal(await page.getByTestId("live-outcome").count(), 0);
     });
 
     test("an ACL is edited, and a refused save says so", async () => {

@@ -189,7 +189,9 @@ fn a_yield_lasts_until_its_own_cluster_id_undoes_it() {
     let id = || get(&cluster, 0, "/api/v1/status")["cluster"].take();
     let id = wait_until("it names its cluster", id, Value::is_string);
     cluster.stop(0);
-    cluster.run_with(0, |command| command.args(["--cluster-id", id.as_str().unwrap()]));
+    cluster.run_with(0, |command| {
+        command.args(["--cluster-id", id.as_str().unwrap()])
+    });
     run(&cluster, 0, "set /stray kept");
     wait_for_level(&cluster, 0, LEVEL);
 }

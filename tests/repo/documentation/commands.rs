@@ -144,7 +144,10 @@ asyncio.run(main())";
         ("python", "async def main", PYTHON),
         ("js", "ws.onopen", JAVASCRIPT),
     ] {
-        let sample = page.blocks().into_iter().find(|block| block.language == language);
+        let sample = page
+            .blocks()
+            .into_iter()
+            .find(|block| block.language == language);
         let (mut sample, reader) = (sample.expect("there is a sample"), Reader::new());
         sample
             .text

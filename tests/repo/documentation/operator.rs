@@ -101,7 +101,9 @@ impl Operator {
 
     fn machines(&self, comment: &str) -> Vec<Machine> {
         let place = comment.split(',').next().unwrap_or_default();
-        let numbers = place.split(' ').filter_map(|word| word.parse::<Machine>().ok());
+        let numbers = place
+            .split(' ')
+            .filter_map(|word| word.parse::<Machine>().ok());
         match place {
             "Anywhere" => vec![DESK],
             "On every machine" | "On every old machine" | "On every ZooKeeper machine" => {
@@ -110,7 +112,9 @@ impl Operator {
             "On every new machine" => NEW.into(),
             "On every member" => self.members.keys().copied().collect(),
             _ if place.starts_with("On machine") => numbers.collect(),
-            _ if place.starts_with("On new machine") => numbers.map(|number| number + 100).collect(),
+            _ if place.starts_with("On new machine") => {
+                numbers.map(|number| number + 100).collect()
+            }
             _ => panic!("no such machine: {place}"),
         }
     }

@@ -95,7 +95,11 @@ fn a_member_moves() {
 
 #[test]
 fn a_lost_disk_is_replaced() {
-    let (mut machines, _) = unnoticed(|machines| machines.operator.lose(3), "replace-a-lost-disk", &[1, 2, 3]);
+    let (mut machines, _) = unnoticed(
+        |machines| machines.operator.lose(3),
+        "replace-a-lost-disk",
+        &[1, 2, 3],
+    );
     // Its vote counts.
     machines.operator.lose(1);
     machines

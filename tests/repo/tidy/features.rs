@@ -40,7 +40,9 @@ fn compiled_again(arguments: &[&str]) -> Vec<String> {
     let draft = ["--edges=no-dev", "-p=otterkeeper", "--features=draft"];
     let server = packages(&[&draft, arguments].concat());
     let tests = packages(&["--workspace"]);
-    let again = server.difference(&tests).filter(|feature| !is_ours(feature));
+    let again = server
+        .difference(&tests)
+        .filter(|feature| !is_ours(feature));
     again.cloned().collect()
 }
 

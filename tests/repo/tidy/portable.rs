@@ -58,7 +58,9 @@ fn gnu_option(line: &str) -> Option<String> {
             Some(name) => !name.is_empty(),
             None => !option.contains('.') && option.contains(|letter| letters.contains(letter)),
         };
-        let mut options = words[at + 1..].iter().take_while(|word| word.starts_with('-'));
+        let mut options = words[at + 1..]
+            .iter()
+            .take_while(|word| word.starts_with('-'));
         Some(format!("{program} {}", options.find(is_gnu)?))
     })
 }

@@ -58,7 +58,10 @@ impl Trial<'_> {
     pub(super) fn run(&self, path: &str, text: &str) -> Vec<Complaint> {
         let files = self.beside.iter().copied().chain([(path, text)]);
         let files = files.map(|(path, text)| (path.to_owned(), text.to_owned()));
-        let members = format!("[workspace]\nmembers = {:?}", MEMBERS.map(|member| member.0));
+        let members = format!(
+            "[workspace]\nmembers = {:?}",
+            MEMBERS.map(|member| member.0)
+        );
         let mut all = BTreeMap::from(MEMBERS.map(|(_, name)| manifest(name, "")));
         all.insert("Cargo.toml".to_owned(), members);
         all.extend(files);

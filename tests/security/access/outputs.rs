@@ -78,7 +78,9 @@ fn no_log_level_prints_secrets_or_data() {
     });
     let connected: Value = serde_json::from_str(&connected).unwrap();
     let read = || fs::read_to_string(&audit).unwrap();
-    let mut logs = wait_until("the last change is audited", read, |log| log.contains("/own"));
+    let mut logs = wait_until("the last change is audited", read, |log| {
+        log.contains("/own")
+    });
     for number in 0..2 {
         server.cluster.stop(number);
         logs += &server.cluster.log(number);

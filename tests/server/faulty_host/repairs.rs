@@ -48,7 +48,11 @@ fn a_failed_repair_keeps_the_alarm_and_the_process() {
         let before = failures(&cluster);
         set_disk(&cluster, fault);
         flip(&file_in(&cluster.data(0).join(folder), ending), 20);
-        wait_until("it retries", || failures(&cluster), |count| *count > before + 1);
+        wait_until(
+            "it retries",
+            || failures(&cluster),
+            |count| *count > before + 1,
+        );
         wait_for_finding(&cluster, 0, what, 1, true);
         let backup = cluster.folder().join(what).display().to_string();
         let token = cluster.credentials().path("token");

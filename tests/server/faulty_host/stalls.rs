@@ -29,7 +29,8 @@ fn deep_pipelines_get_their_replies_but_a_client_that_does_not_read_expires() {
     let mut cluster = Cluster::prepare(1, &["--election-min-ms=4000"]);
     let switch = cluster.folder().join("disk");
     cluster.run_with(0, |command| {
-        command.env("LD_PRELOAD", library)
+        command
+            .env("LD_PRELOAD", library)
             .env("OTTERKEEPER_DISK", &switch)
     });
     cluster.wait_all();
@@ -70,9 +71,12 @@ fn deep_pipelines_get_their_replies_but_a_client_that_does_not_read_expires() {
         // A lease lasts half the session's timeout, from a report that may be 500 ms late.
         sleep(Duration::from_millis(3_000));
         std::fs::write(&switch, "healthy").unwrap();
-        let replies = core::iter::from_fn(|| wire.frame()).filter(|frame| error_of(frame) == Some(0));
+        let replies =
+            core::iter::from_fn(|| wire.frame()).filter(|frame| error_of(frame) == Some(0));
         assert_eq!(replies.take(WRITES).count(), WRITES);
     });
     let error = || ask(&mut observer, GET_DATA, &get);
-    wait_until("the lock is released", error, |error| *error == Some(NO_NODE));
+    wait_until("the lock is released", error, |error| {
+        *error == Some(NO_NODE)
+    });
 }

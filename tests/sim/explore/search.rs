@@ -85,7 +85,9 @@ impl Search {
                 self.states.insert(sim.nodes().map(fingerprint).collect());
                 for actions in schedule.deviations(self.requests) {
                     let mut other = schedule.clone();
-                    actions.iter().for_each(|action| other.sim.intervene(action));
+                    actions
+                        .iter()
+                        .for_each(|action| other.sim.intervene(action));
                     self.branch(other, Bound { deviations, window })
                         .map_err(|rest| describe(&schedule.sim, &actions) + &rest)?;
                 }
@@ -102,13 +104,19 @@ impl Search {
 impl Schedule {
     fn deviations(&self, requests: &[&str]) -> Vec<Vec<SimAction>> {
         let (sim, mut all) = (&self.sim, Vec::new());
-        let next = sim.packets().min_by_key(|packet| (packet.arrives, packet.id));
-        let is_next = |packet: &&Packet| Some(packet.arrives) == sim.next_event() && is_raft(packet);
+        let next = sim
+            .packets()
+            .min_by_key(|packet| (packet.arrives, packet.id));
+        let is_next =
+            |packet: &&Packet| Some(packet.arrives) == sim.next_event() && is_raft(packet);
         if let Some(flight) = next.filter(is_next).map(|packet| packet.id) {
             all.push(vec![SimAction::DropFlight(flight)]);
             all.push(vec![SimAction::DelayFlight { flight, by: HELD }]);
         }
-        all.extend(self.held().map(|flight| vec![SimAction::DeliverFlight(flight)]));
+        all.extend(
+            self.held()
+                .map(|flight| vec![SimAction::DeliverFlight(flight)]),
+        );
         for view in self.touched.iter().filter_map(|id| sim.node(*id)) {
             let node = view.id();
             let crash = SimAction::Crash { node, keep: 0 };
@@ -188,7 +196,9 @@ impl Schedule {
         }
         self.check()?;
         let failure = recover(&mut self.sim);
-        failure.map_or(Ok(()), |failure| Err(format!("{}: {}", failure.name, failure.text)))
+        failure.map_or(Ok(()), |failure| {
+            Err(format!("{}: {}", failure.name, failure.text))
+        })
     }
 
     fn check(&mut self) -> Outcome {
@@ -221,7 +231,9 @@ fn lacks(view: View<'_>, entry: LogId) -> bool {
 
 /// Whether a quorum of running members would find this one's log as up to date as their own.
 fn could_win(candidate: View<'_>, sim: &Sim) -> bool {
-    let (members, rank) = (candidate.configuration(), |last: LogId| (last.term, last.index));
+    let (members, rank) = (candidate.configuration(), |last: LogId| {
+        (last.term, last.index)
+    });
     let would_vote = |id: &NodeId| {
         sim.node(*id).is_some_and(|voter| {
             members

@@ -191,7 +191,9 @@ fn catch_in_swarm(seed: u64, bug: Flaw) -> Option<String> {
         ..SeedOptions::default()
     };
     match run_caught(seed, &options) {
-        Ok(run) => run.failure.map(|failure| format!("{}: {}", failure.name, failure.text)),
+        Ok(run) => run
+            .failure
+            .map(|failure| format!("{}: {}", failure.name, failure.text)),
         Err(panic) => Some(format!("panic: {panic}")),
     }
 }

@@ -31,7 +31,8 @@ fn a_file_that_zookeeper_does_not_run_is_refused() {
 
         let text = fs::read_to_string(real).unwrap();
         // With reconfigEnabled, ZooKeeper moves the servers to a file of their own.
-        let has_servers = |line: &str| line.starts_with("server.") || line.starts_with("dynamicConfig");
+        let has_servers =
+            |line: &str| line.starts_with("server.") || line.starts_with("dynamicConfig");
         let lines = Vec::from_iter(text.lines().filter(|line| !has_servers(line)));
         let stock = member.data.join("stock.cfg");
         fs::write(&stock, member.client_lines() + &lines.join("\n")).unwrap();

@@ -129,7 +129,11 @@ impl ZooKeeper {
             lifetimes.session_min_ms(),
         );
         if members.len() > 1 {
-            lines.extend(members.iter().map(|member| member.server_line(&member.http, &member.zk)));
+            lines.extend(
+                members
+                    .iter()
+                    .map(|member| member.server_line(&member.http, &member.zk)),
+            );
         }
         let users = folder.path().join("users.jaas");
         fs::write(&users, USERS).expect("a file");
@@ -154,7 +158,12 @@ impl ZooKeeper {
 
     /// The members' addresses for each other and for clients, in the form of a configuration.
     pub(crate) fn members(&self) -> Vec<[String; 2]> {
-        let own = |member: &Member| [format!("{}:{}", member.http, member.election_port), member.zk.clone()];
+        let own = |member: &Member| {
+            [
+                format!("{}:{}", member.http, member.election_port),
+                member.zk.clone(),
+            ]
+        };
         self.members.iter().map(own).collect()
     }
 

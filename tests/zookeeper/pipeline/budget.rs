@@ -150,7 +150,9 @@ fn a_waiting_read_keeps_its_place_and_pings_pass_it() {
     let mut socket = web_session(narrow(&member.http), &member.http);
     let _stalled = stalled_readers(&cluster, 10);
     let waiting = || metric(&member.http, WAITING);
-    wait_until("reads wait", waiting, |waiting| waiting.is_some_and(|count| count > 0));
+    wait_until("reads wait", waiting, |waiting| {
+        waiting.is_some_and(|count| count > 0)
+    });
 
     let exists = Jute::request(2, op::EXISTS, &quietly("/a").0).framed();
     let ping = Jute::request(-2, op::PING, &[]).framed();
@@ -226,7 +228,9 @@ fn stalled_requests_are_limited_and_make_room_for_others() {
         let _ = stream.write_all(most);
     }
     let waiting = || metric(&member.http, WAITING);
-    wait_until("requests wait", waiting, |waiting| *waiting >= Some(EACH as u64));
+    wait_until("requests wait", waiting, |waiting| {
+        *waiting >= Some(EACH as u64)
+    });
     let unfinished = metric(&member.http, r#"connection_bytes{kind="unfinished"}"#);
     assert!(unfinished.unwrap() <= 6 << 20);
 
@@ -388,5 +392,7 @@ fn idle_connections_count_towards_the_warning() {
     let idle: Vec<Client> = (0..450).map(|_| Client::new(&member.zk)).collect();
     assert!(status().contains("451 connections"), "{}", status());
     drop(idle);
-    wait_until("it ends", status, |status| !status.contains("tree_nearly_full"));
+    wait_until("it ends", status, |status| {
+        !status.contains("tree_nearly_full")
+    });
 }

@@ -105,7 +105,10 @@ fn a_backlog_is_not_sent_without_a_lease() {
     });
     others.iter().for_each(|pid| signal(*pid, Signal::CONT));
     // The sockets hold some.
-    assert!(received.iter().all(|count| *count < EVENTS / 4), "{received:?}");
+    assert!(
+        received.iter().all(|count| *count < EVENTS / 4),
+        "{received:?}"
+    );
 }
 
 #[test]
@@ -132,7 +135,9 @@ fn long_lists_keep_their_place_among_replies_and_events() {
     let int = |frame: &[u8], at: usize| i32::from_be_bytes(frame[at..at + 4].try_into().unwrap());
     let xids: Vec<i32> = frames.iter().map(|frame| int(frame, 0)).collect();
     assert_eq!(xids, [&[1, 2, -1, 3].repeat(3)[..], &[4, 5]].concat());
-    let lists = frames.iter().filter(|frame| [1, 4].contains(&int(frame, 0)));
+    let lists = frames
+        .iter()
+        .filter(|frame| [1, 4].contains(&int(frame, 0)));
     let counts: Vec<i64> = lists.map(|frame| int(frame, 16).into()).collect();
     assert_eq!(counts, [0, 1, 2, 3].map(|more| CHILDREN + more));
 }
@@ -224,7 +229,9 @@ fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
     let mut client = Client::new(&cluster.member(door).zk);
     client.done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
     let snapshots = || metric(&cluster.member(leader).http, "snapshot_seconds_count");
-    wait_until("the leader has a snapshot", snapshots, |count| Some(0) < *count);
+    wait_until("the leader has a snapshot", snapshots, |count| {
+        Some(0) < *count
+    });
     cluster.kill(door);
     for number in [door, absent] {
         cluster.run(number);
@@ -254,7 +261,8 @@ fn a_slow_reader_on_a_websocket_keeps_its_session() {
     for request in [connect].into_iter().chain(gets) {
         socket.send(request.into()).unwrap();
     }
-    let replies = core::iter::from_fn(|| socket.read().ok()).filter(|message| data.len() < message.len());
+    let replies =
+        core::iter::from_fn(|| socket.read().ok()).filter(|message| data.len() < message.len());
     // 100 kB a second, for longer than the session's timeout.
     let slowly =
         |(number, _): &(usize, _)| sleep(Duration::from_millis(500) * (*number < 13).into());
@@ -294,7 +302,9 @@ fn stalled_readers_share_one_allowance_and_keep_their_sessions() {
     // Each is far below `unsent-bytes`, but only a few fit into the allowance.
     let name = r#"connections_closed_total{reason="replies_not_taken"}"#;
     let closed = || metric(&member.http, name);
-    wait_until("most are closed", closed, |closed| *closed >= Some(2 * EACH - 10));
+    wait_until("most are closed", closed, |closed| {
+        *closed >= Some(2 * EACH - 10)
+    });
     assert_eq!(metric(&member.http, "sessions"), Some(2 * EACH + 1));
     bystander.done(
         op::SET_DATA,

@@ -117,7 +117,9 @@ impl Java {
     fn start(mut self) -> RunningJava {
         let process = Process::spawn(&mut self.command);
         let arguments = || fs::read(format!("/proc/{}/cmdline", process.id())).unwrap();
-        wait_until("it has started", arguments, |arguments| arguments.starts_with(b"java"));
+        wait_until("it has started", arguments, |arguments| {
+            arguments.starts_with(b"java")
+        });
         let address = self.clients.local_addr().unwrap().to_string();
         let thread = spawn(move || {
             for mut client in self.clients.incoming().flatten() {
@@ -126,7 +128,10 @@ impl Java {
                 if &word == b"stop" {
                     return;
                 }
-                let answer = self.answers.iter().find(|answer| answer.0.as_bytes() == word);
+                let answer = self
+                    .answers
+                    .iter()
+                    .find(|answer| answer.0.as_bytes() == word);
                 let _ = client.write_all(answer.map_or("", |answer| &answer.1).as_bytes());
             }
         });
@@ -288,7 +293,9 @@ fn argument_files_are_read_and_must_be_those_of_the_start() {
             let output = check(&cfg, &[]).output().unwrap().stderr;
             String::from_utf8(output).unwrap()
         };
-        wait_until("the edit is noticed", refusal, |refusal| refusal.contains(doubt));
+        wait_until("the edit is noticed", refusal, |refusal| {
+            refusal.contains(doubt)
+        });
     }
     fs::remove_file(options).unwrap();
     fails(save("second", &[]), "options cannot be read");

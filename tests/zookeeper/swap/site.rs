@@ -232,6 +232,8 @@ impl Site {
             let text = String::from_utf8_lossy(&text).into_owned();
             [":participant", ":observer"].map(|role| text.matches(role).count())
         };
-        wait_until("all are members", roles, |roles| *roles == [voters, observers]);
+        wait_until("all are members", roles, |roles| {
+            *roles == [voters, observers]
+        });
     }
 }

@@ -130,7 +130,8 @@ pub fn named(name: &str) -> Option<(SimSettings, u64)> {
     }
     let (lesson, scene) = name.split_once('.').unwrap_or((name, "0"));
     let mut released = include_str!("../../../www/rules/released.txt").lines();
-    if let Some(line) = released.find_map(|line| line.strip_prefix(&format!("{lesson}.{scene}: "))) {
+    if let Some(line) = released.find_map(|line| line.strip_prefix(&format!("{lesson}.{scene}: ")))
+    {
         return scenario::parse_settings(&Vec::from_iter(line.split(' '))).ok();
     }
     let lessons = lessons();
@@ -138,7 +139,8 @@ pub fn named(name: &str) -> Option<(SimSettings, u64)> {
         .iter()
         .find(|one| one.name == lesson)
         .map(Rc::as_ref);
-    let lesson = taught.or_else(|| Some(&boards::all().find(|board| board.key() == lesson)?.lesson))?;
+    let lesson =
+        taught.or_else(|| Some(&boards::all().find(|board| board.key() == lesson)?.lesson))?;
     let scene = lesson.scenes.get(scene.parse::<usize>().ok()?)?;
     let words: Vec<&str> = scene.nodes.split_whitespace().collect();
     scenario::parse_settings(&words).ok()

@@ -224,7 +224,10 @@ impl Layout {
     /// Whether a link on a phone would pass behind a third otter, as one that leaves its island can.
     pub fn is_obstructed(&self, from: NodeId, to: NodeId) -> bool {
         let (a, b) = self.link(from, to);
-        let mut others = self.nodes.iter().filter(|node| node.0 != from && node.0 != to);
+        let mut others = self
+            .nodes
+            .iter()
+            .filter(|node| node.0 != from && node.0 != to);
         self.aspect.is_phone() && others.any(|other| passes_behind(a, b, other.1, 0.0))
     }
 
@@ -384,7 +387,11 @@ fn circle(count: usize, mut radii: Point, is_phone: bool) -> Vec<Point> {
             }
             way += length(step);
         }
-        let is_free = |place: usize| !spots[..place].iter().any(|other| touch(*other, spots[place]));
+        let is_free = |place: usize| {
+            !spots[..place]
+                .iter()
+                .any(|other| touch(*other, spots[place]))
+        };
         // On an ellipse, the link between an otter's neighbours comes closest to it.
         let is_passed = |place: usize| {
             let [a, otter, b] = [0, 1, 2].map(|step| spots[(place + step) % spots.len()]);
@@ -438,7 +445,10 @@ mod tests {
                 assert_eq!(layout.nodes.len(), groups.concat().len(), "{case}");
                 for (id, spot) in &layout.nodes {
                     let others = layout.nodes.iter().filter(|(other, _)| other != id);
-                    assert!(!others.clone().any(|(_, other)| touch(*spot, *other)), "{case}");
+                    assert!(
+                        !others.clone().any(|(_, other)| touch(*spot, *other)),
+                        "{case}"
+                    );
                     let lies_in = |middle: Point, size: Point| {
                         (spot.x - middle.x).abs() + CELL.x / 2.0 <= size.x / 2.0
                             && (spot.y - middle.y).abs() + CELL.y / 2.0 <= size.y / 2.0
@@ -468,8 +478,14 @@ mod tests {
                         let head = otter.plus(0.0, -53.0);
                         way.any(|point| point.distance(otter) < 48.0 || point.distance(head) < 21.0)
                     };
-                    let mut others = layout.nodes.iter().filter(|node| node.0 != from && node.0 != to);
-                    assert!(!others.any(|other| covers(other.1)), "{from}-{to} {layout:?}");
+                    let mut others = layout
+                        .nodes
+                        .iter()
+                        .filter(|node| node.0 != from && node.0 != to);
+                    assert!(
+                        !others.any(|other| covers(other.1)),
+                        "{from}-{to} {layout:?}"
+                    );
                 }
             }
         }

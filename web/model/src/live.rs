@@ -119,7 +119,7 @@ pub struct Live {
     pub planned: Option<Operation>,
     /// The key of what is wrong with the form that adds a member.
     pub form_error: Option<&'static str>,
-    /// The operations that are running, and those that have ended since the last one was planned.
+    /// The operations that are running, and the results that are still shown.
     pub tasks: Vec<Task>,
     /// The address of what was drawn last.
     place: Cell<String>,
@@ -153,7 +153,7 @@ impl Default for Live {
 impl Live {
     /// Asks the visitor to confirm an operation.
     pub fn plan(&mut self, operation: Operation) {
-        self.forget_results();
+        self.forget_successes();
         self.planned = Some(operation);
     }
 
@@ -162,9 +162,20 @@ impl Live {
         self.tasks.retain(|task| task.result.is_none());
     }
 
+    /// Drops the results that only say that all went well. A recording's names what is missing.
+    pub fn forget_successes(&mut self) {
+        self.form_error = None;
+        self.tasks.retain(|task| {
+            !matches!(task.result, Some(Ok(_))) || task.operation == Operation::SaveRecording
+        });
+    }
+
     /// Notes that an operation has started. False if the same one is still running.
     pub fn start(&mut self, operation: &Operation) -> bool {
-        self.forget_results();
+        let name = (operation.key(), operation.subject());
+        self.tasks.retain(|task| {
+            task.result.is_none() || (task.operation.key(), task.operation.subject()) != name
+        });
         let is_new = self.tasks.iter().all(|task| task.operation != *operation);
         if is_new {
             let (operation, result) = (operation.clone(), None);

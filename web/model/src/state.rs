@@ -480,8 +480,16 @@ impl Model {
 
     /// What the lesson or the challenge under way wants to be in sight.
     pub fn look(&self) -> Option<&str> {
-        let lesson = self.course.lesson.as_ref().map(|progress| &*progress.lesson);
-        let challenge = self.course.attempt.as_ref().map(|attempt| &attempt.board.lesson);
+        let lesson = self
+            .course
+            .lesson
+            .as_ref()
+            .map(|progress| &*progress.lesson);
+        let challenge = self
+            .course
+            .attempt
+            .as_ref()
+            .map(|attempt| &attempt.board.lesson);
         lesson.or(challenge)?.look.as_deref()
     }
 

@@ -55,7 +55,9 @@ pub(crate) fn place(model: &Model) -> String {
         .filter(|_| model.shows_tree() && !model.is_touched())
     {
         // Rewriting the address that opened the scene would trap the browser's Back button.
-        let is_first = boards::scenes().take(1).any(|first| first.key() == scene.key());
+        let is_first = boards::scenes()
+            .take(1)
+            .any(|first| first.key() == scene.key());
         let name = format!("{TREE}/{}", scene.name());
         return if is_first && head(&fragment()) != name {
             TREE.to_owned()

@@ -91,7 +91,8 @@ pub(crate) fn take_input(event: &Event) -> Option<String> {
 /// The text of the input field with an id, which is empty afterwards.
 pub(crate) fn take_value(id: &str) -> String {
     let text = value(id);
-    if let Some(input) = element(id).and_then(|element| element.dyn_into::<HtmlInputElement>().ok()) {
+    if let Some(input) = element(id).and_then(|element| element.dyn_into::<HtmlInputElement>().ok())
+    {
         input.set_value("");
     }
     text
@@ -136,7 +137,9 @@ pub(crate) fn move_focus(event: &KeyboardEvent, items: &str) -> Option<()> {
     let focused = focused().map(Into::into);
     let place = (0..=last).find(|place| items.item(*place) == focused);
     let next = match &*event.key() {
-        "ArrowDown" => place.filter(|place| *place < last).map_or(0, |place| place + 1),
+        "ArrowDown" => place
+            .filter(|place| *place < last)
+            .map_or(0, |place| place + 1),
         "ArrowUp" => place.and_then(|place| place.checked_sub(1)).unwrap_or(last),
         "Home" => 0,
         "End" => last,

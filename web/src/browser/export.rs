@@ -53,7 +53,11 @@ pub(crate) fn listen(handle: &ModelHandle) {
             open(&handle, &file);
         }
     };
-    dom::listen(&window, "dragover", Box::new(|event| event.prevent_default()));
+    dom::listen(
+        &window,
+        "dragover",
+        Box::new(|event| event.prevent_default()),
+    );
     dom::listen(&window, "drop", Box::new(dropped));
 }
 

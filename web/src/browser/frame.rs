@@ -73,7 +73,14 @@ fn request(closure: &Next) {
 
 /// Tells the model how much room the stage and the logs have, if the page has a stage.
 fn measure(handle: &ModelHandle) {
-    let size = |id| element(id).map(|element| at(element.client_width().into(), element.client_height().into()));
+    let size = |id| {
+        element(id).map(|element| {
+            at(
+                element.client_width().into(),
+                element.client_height().into(),
+            )
+        })
+    };
     let Some(frame) = size("stage-frame") else {
         return;
     };

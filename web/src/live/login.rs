@@ -19,6 +19,9 @@ fn show(handle: &ModelHandle, form: SignIn) {
 
 /// Replaces the earlier credentials, unless the server rejects the token.
 pub(crate) fn sign_in(handle: &ModelHandle, credentials: Credentials) {
+    if credentials.user.is_empty() && !credentials.password.is_empty() {
+        return show(handle, SignIn::NoUser);
+    }
     // A browser refuses to send such a header.
     if !credentials.token.is_ascii() {
         return show(handle, SignIn::WrongToken);
@@ -53,6 +56,7 @@ pub(crate) fn sign_in(handle: &ModelHandle, credentials: Credentials) {
 }
 
 pub(crate) fn sign_out(handle: &ModelHandle) {
+    change(handle, |live| live.planned = None);
     replace(handle, Login::default());
 }
 

@@ -27,9 +27,10 @@ pub(crate) fn Lesson(props: &PanelProps) -> Html {
         .map(|attempt| (attempt.board.key(), attempt.takes_moves()));
     let is_embedded = model.ui.embedded;
     use_effect_with((lesson, attempt), move |(_, attempt)| {
-        let is_kept = dom::focused().is_some_and(|element| element.id() == MAIN_BUTTON) && attempt.is_none();
-        let is_active =
-            !is_embedded || dom::document().is_some_and(|document| document.has_focus() == Ok(true));
+        let is_kept =
+            dom::focused().is_some_and(|element| element.id() == MAIN_BUTTON) && attempt.is_none();
+        let is_active = !is_embedded
+            || dom::document().is_some_and(|document| document.has_focus() == Ok(true));
         if is_active && !is_kept {
             dom::focus(if attempt.is_some() {
                 "challenge"

@@ -60,7 +60,7 @@ fn overview(props: &PanelProps, model: &Model, live: &Live) -> Html {
     };
     html! {
         <>
-            <main class="work" data-tab={live.side.sheet()} data-mode="live" data-more="" data-all="">
+            <main class="work" data-tab={live.side.sheet()} data-mode="live" data-list={live.side.route().map(|_| "")} data-more="" data-all="">
                 <div class="left"><section class="panel story" data-testid="live-story"><h2>{ words.get("live-story") }</h2>{ story(model, live) }</section></div>
                 <div class="centre">
                     <div class="stage-frame" id="stage-frame"><div class="over"><p class="aside">{ words.get("stage-legend") }</p></div><RaftStage ..props.clone() /></div>
@@ -164,8 +164,20 @@ fn button(
     does: impl Fn(&ModelHandle) + 'static,
 ) -> Html {
     let name = handle.read().words.get(key);
-    let onclick = handle.listener(move |handle, _: MouseEvent| does(handle));
+    let onclick = on_single_click(handle, does);
     html! { <button key={key} class={classes!("btn", class)} data-testid={key} {onclick}>{ name }</button> }
+}
+
+/// Ignores the second click of a double click, by which time another button may be in that place.
+fn on_single_click(
+    handle: &ModelHandle,
+    does: impl Fn(&ModelHandle) + 'static,
+) -> Callback<MouseEvent> {
+    handle.listener(move |handle, event: MouseEvent| {
+        if event.detail() < 2 {
+            does(handle);
+        }
+    })
 }
 
 /// Bytes in the largest unit that keeps the number readable.

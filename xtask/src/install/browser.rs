@@ -53,7 +53,9 @@ fn is_snap(program: &Path) -> bool {
     let mut script = String::new();
     let read = File::open(program).and_then(|file| file.take(1 << 16).read_to_string(&mut script));
     read.is_ok() && script.contains("/snap/bin/chromium")
-        || program.canonicalize().is_ok_and(|path| path.ends_with("snap"))
+        || program
+            .canonicalize()
+            .is_ok_and(|path| path.ends_with("snap"))
 }
 
 #[cfg(test)]

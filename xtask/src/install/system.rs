@@ -271,7 +271,10 @@ pub(crate) fn require(needs: &[Need]) -> Result<()> {
 /// The needs that are not met, each once.
 pub(crate) fn unmet(needs: &[Need]) -> Vec<Need> {
     let needs = BTreeMap::from_iter(needs.iter().map(|need| (need.name, *need)));
-    needs.into_values().filter(|package| !(package.is_met)()).collect()
+    needs
+        .into_values()
+        .filter(|package| !(package.is_met)())
+        .collect()
 }
 
 /// Makes sure that `cargo VERB` exists, which is rustup's `component`.

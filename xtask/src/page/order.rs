@@ -30,7 +30,10 @@ pub(super) fn name_by_similarity(module: &mut Vec<u8>) -> Result<()> {
 
 /// Starts with the first function, and keeps adding the one that is most like the last few.
 fn chain(bodies: &[&[u8]]) -> Vec<usize> {
-    let runs: Vec<BTreeSet<&[u8]>> = bodies.iter().map(|body| body.windows(RUN).collect()).collect();
+    let runs: Vec<BTreeSet<&[u8]>> = bodies
+        .iter()
+        .map(|body| body.windows(RUN).collect())
+        .collect();
     let mut users: HashMap<&[u8], Vec<usize>> = HashMap::new();
     for (function, runs) in runs.iter().enumerate() {
         for run in runs {
@@ -43,7 +46,9 @@ fn chain(bodies: &[&[u8]]) -> Vec<usize> {
         left.remove(&next);
         order.push(next);
         let carried = best.iter().take(CARRIED.0).skip(1);
-        let mut scores: BTreeMap<_, _> = carried.map(|(other, was)| (*other, was * CARRIED.1)).collect();
+        let mut scores: BTreeMap<_, _> = carried
+            .map(|(other, was)| (*other, was * CARRIED.1))
+            .collect();
         let shared = runs[next].iter().map(|run| &users[run]);
         for users in shared.filter(|users| users.len() <= COMMON) {
             for other in users.iter().filter(|other| left.contains(other)) {

@@ -106,7 +106,8 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let absolute = format!("/{}", outside.display());
         let paths = ["/?a=1", "/place.txt", "/../a.txt", &absolute];
-        let ask = || paths.map(|path| fetch(address, path).unwrap_or_else(|error| error.to_string()));
+        let ask =
+            || paths.map(|path| fetch(address, path).unwrap_or_else(|error| error.to_string()));
         let missing = "HTTP 404 Not Found";
         let replies = serve_during(listener, &page, ask).unwrap();
         assert_eq!(replies, ["otter", "building\n", missing, missing]);

@@ -100,7 +100,13 @@ impl Ensemble {
 
     pub(super) fn start_with(kind: Kind, setup: Setup) -> Result<Self> {
         let members = members(&setup.folder.join(kind.name()))?;
-        let line = |member: &Member| Some(Relay::open("127.0.0.1:0", &member.http, setup.distance? / 2));
+        let line = |member: &Member| {
+            Some(Relay::open(
+                "127.0.0.1:0",
+                &member.http,
+                setup.distance? / 2,
+            ))
+        };
         let links = setup.has_faulty_links.then(|| match kind {
             Kind::ZooKeeper => Links::for_zookeeper(&members),
             Kind::Otterkeeper => Links::for_otterkeeper(&members),
@@ -282,7 +288,9 @@ impl Ensemble {
                     dialled[at].clone_from(&own.http);
                 }
                 let servers = self.members.iter().zip(&dialled);
-                let servers: String = servers.map(|(member, at)| member.server_line(at, &member.zk)).collect();
+                let servers: String = servers
+                    .map(|(member, at)| member.server_line(at, &member.zk))
+                    .collect();
                 let tls = self
                     .setup
                     .certificates

@@ -45,7 +45,10 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
     let _absent = fs::remove_dir_all(inputs());
     fs::create_dir_all(inputs())?;
     for round in 1..=args.rounds {
-        for tree in trees::SHAPES.into_iter().filter(|shape| args.selects(shape.name)) {
+        for tree in trees::SHAPES
+            .into_iter()
+            .filter(|shape| args.selects(shape.name))
+        {
             for contestant in &mut contestants {
                 say(&format!(".... round {round}, {}", contestant.name));
                 let mut run = Run::start(contestant, args, tree)?;
@@ -207,7 +210,8 @@ impl<'a> Run<'a> {
             let path = self.path(number);
             path_bytes += path.len();
             let above = path.rmatch_indices('/').map(|(at, _)| &path[..at]);
-            let missing = above.take_while(|parent| !parent.is_empty() && parents.insert((*parent).to_owned()));
+            let missing = above
+                .take_while(|parent| !parent.is_empty() && parents.insert((*parent).to_owned()));
             let mut all = vec![create(&path, &trees::value(number, self.tree.value_bytes))];
             all.extend(missing.map(|parent| create(parent, &[])));
             all.into_iter().rev()
@@ -334,7 +338,10 @@ impl<'a> Run<'a> {
     fn end_session(&mut self) -> Result<Results> {
         let mut owner = Client::open(&self.leader()?)?;
         let paths = (0..self.args.znodes / 10).map(|number| format!("/ephemeral-{number}"));
-        owner.stream(CREATE, paths.map(|path| client::create(&path, &[], EPHEMERAL)))?;
+        owner.stream(
+            CREATE,
+            paths.map(|path| client::create(&path, &[], EPHEMERAL)),
+        )?;
         self.observe(|| owner.ask(CLOSE, &[]).map(|()| Vec::new()))
     }
 
@@ -401,7 +408,11 @@ fn purge(data: &Path) {
         .map(|entry| entry.path())
         .filter(|path| path.file_stem().is_some_and(|stem| stem == "snapshot"));
     let mut snapshots = Vec::from_iter(snapshots);
-    snapshots.sort_by_key(|path| path.metadata().and_then(|metadata| metadata.modified()).ok());
+    snapshots.sort_by_key(|path| {
+        path.metadata()
+            .and_then(|metadata| metadata.modified())
+            .ok()
+    });
     for old in snapshots.iter().rev().skip(2) {
         let _gone_already = fs::remove_file(old);
     }

@@ -21,9 +21,10 @@ type Load = fn(&Stage<'_>) -> Result<Results>;
 
 /// Each program is killed afterwards, so the one with the most sessions comes last.
 const LOADS: [(&str, Load); 8] = [
-    ("queue, 5 clients of 10 workers, backlog of 1,000", |stage| {
-        stage.queue("/short queue 5 10 1000")
-    }),
+    (
+        "queue, 5 clients of 10 workers, backlog of 1,000",
+        |stage| stage.queue("/short queue 5 10 1000"),
+    ),
     ("queue, the same with a backlog of 50,000", |stage| {
         stage.queue("/long queue 5 10 50000")
     }),
@@ -31,7 +32,9 @@ const LOADS: [(&str, Load); 8] = [
         stage.queue("/one queue 1 50 1000")
     }),
     ("one lock among 16 clients", |stage| stage.lock()),
-    ("a holder crashes, with a session of 10 s", |stage| stage.crash()),
+    ("a holder crashes, with a session of 10 s", |stage| {
+        stage.crash()
+    }),
     ("a cache of 10,000 znodes", |stage| stage.cache(10_000)),
     ("a cache of 100,000 znodes", |stage| stage.cache(100_000)),
     ("a setting for 1,000 clients", |stage| stage.setting()),
@@ -76,7 +79,8 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
                 span,
             };
             for (name, load) in LOADS.into_iter().filter(|(name, _)| args.selects(name)) {
-                let measured = load(&stage).inspect_err(|error| say(&format!("     {name}: {error:#}")));
+                let measured =
+                    load(&stage).inspect_err(|error| say(&format!("     {name}: {error:#}")));
                 contestant.results.push((name.into(), measured.ok()));
             }
         }

@@ -27,7 +27,9 @@ impl Contestant {
             program,
             results: Vec::new(),
         };
-        let own = kinds.iter().map(|kind| contestant(kind.name(), *kind, server()));
+        let own = kinds
+            .iter()
+            .map(|kind| contestant(kind.name(), *kind, server()));
         let baseline = args.baseline.clone();
         let baseline = baseline.map(|program| contestant(BASELINE, Kind::Otterkeeper, program));
         own.chain(baseline).collect()
@@ -58,7 +60,10 @@ pub(super) fn conclude(contestants: &[Contestant]) -> bool {
 /// Each figure's median and range over the rounds, with a column for each server.
 fn table(contestants: &[Contestant]) -> Table {
     let mut rows: Vec<(&str, &str)> = Vec::new();
-    for (name, results) in contestants.iter().flat_map(|contestant| &contestant.results) {
+    for (name, results) in contestants
+        .iter()
+        .flat_map(|contestant| &contestant.results)
+    {
         let labels = results
             .iter()
             .flatten()
@@ -79,7 +84,9 @@ fn table(contestants: &[Contestant]) -> Table {
             "" => format!("**{name}**"),
             label => label.to_owned(),
         };
-        let cells = contestants.iter().map(|contestant| cell(contestant, name, label));
+        let cells = contestants
+            .iter()
+            .map(|contestant| cell(contestant, name, label));
         table.add_row([head].into_iter().chain(cells));
     }
     for column in table.column_iter_mut().skip(1) {
@@ -92,7 +99,10 @@ fn table(contestants: &[Contestant]) -> Table {
 fn cell(contestant: &Contestant, name: &str, label: &str) -> String {
     let rounds = || contestant.results.iter().filter(|(of, _)| of == name);
     let results = rounds().flat_map(|(_, results)| results.iter().flatten());
-    let values: Vec<f64> = results.filter(|result| result.0 == label).map(|result| result.1).collect();
+    let values: Vec<f64> = results
+        .filter(|result| result.0 == label)
+        .map(|result| result.1)
+        .collect();
     let failed = rounds().filter(|(_, results)| results.is_none()).count();
     if label.is_empty() && 0 < failed {
         return format!("failed {failed} of {}", rounds().count());

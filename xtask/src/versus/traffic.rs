@@ -61,7 +61,9 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
             say(&format!(".... {name}"));
             let run = |target: &[String]| {
                 let results = bench(load, target, args.seconds);
-                results.inspect_err(|error| say(&format!("     {error:#}"))).ok()
+                results
+                    .inspect_err(|error| say(&format!("     {error:#}")))
+                    .ok()
             };
             for target in &targets {
                 if target.ensemble.kind() == Kind::ZooKeeper {

@@ -7,7 +7,11 @@ pub(crate) fn shared(a: &[u8], b: &[u8]) -> usize {
     if len < 8 {
         return a.iter().zip(b).take_while(|(a, b)| a == b).count();
     }
-    let word = |bytes: &[u8]| bytes.first_chunk().map_or(0, |head| u64::from_le_bytes(*head));
+    let word = |bytes: &[u8]| {
+        bytes
+            .first_chunk()
+            .map_or(0, |head| u64::from_le_bytes(*head))
+    };
     let difference = |at: usize| word(&a[at..len]) ^ word(&b[at..len]);
     let mut at = 0;
     while at < len - 8 && difference(at) == 0 {

@@ -85,7 +85,9 @@ mod tests {
     use super::*;
 
     fn fill(pipeline: &Pipeline) -> u64 {
-        (0..1_000_000).find(|bytes| !pipeline.admits(*bytes)).unwrap()
+        (0..1_000_000)
+            .find(|bytes| !pipeline.admits(*bytes))
+            .unwrap()
     }
 
     fn open_full(all: &Rc<Pipelines>, count: usize) -> Vec<Pipeline> {

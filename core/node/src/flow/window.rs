@@ -95,7 +95,10 @@ impl Window {
         self.longest_reply = self.longest_reply.max(length);
         self.answered = self.asked.min(self.answered + 1);
         self.replies += length;
-        if let Some((_, length, expected)) = self.large.pop_front_if(|request| request.0 <= self.answered) {
+        if let Some((_, length, expected)) = self
+            .large
+            .pop_front_if(|request| request.0 <= self.answered)
+        {
             self.requests -= length;
             self.expected -= expected;
         }

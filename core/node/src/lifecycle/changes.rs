@@ -98,7 +98,9 @@ impl ChangeCheck<'_> {
         // Pending promotions may never complete, so they do not count.
         let left = Configuration::of_voters(wanted.voters().filter(|voter| votes(settled, *voter)));
         if !votes(wanted, id)
-            && let Some(leaving) = settled.voters().find(|voter| *voter != id && !votes(wanted, *voter))
+            && let Some(leaving) = settled
+                .voters()
+                .find(|voter| *voter != id && !votes(wanted, *voter))
             && self.quorum(&left).is_err()
         {
             return Err(format!(

@@ -30,7 +30,10 @@ impl Lifecycle {
     }
 
     pub(super) fn is_at_unknown_address(&self, peer: &Greeting, node: View<'_>) -> bool {
-        let configured = node.configuration().member(peer.from).map(|member| &member.address);
+        let configured = node
+            .configuration()
+            .member(peer.from)
+            .map(|member| &member.address);
         let listed = self.settings.listed.get(&peer.from);
         configured
             .into_iter()
@@ -97,7 +100,8 @@ impl Lifecycle {
 
     /// A restarted member is refused too, until its old connections have ended.
     pub(super) fn clear_twin(&mut self, admitted: &Greeting) {
-        self.twins.retain(|_, twin| twin.process != admitted.process);
+        self.twins
+            .retain(|_, twin| twin.process != admitted.process);
     }
 
     pub(super) fn forget_old_twins(&mut self) {

@@ -50,7 +50,9 @@ impl Contacts {
 
     /// Whether every greeting since the last `restart` has had its outcome.
     pub(super) fn is_round_complete(&self) -> bool {
-        self.by_address.values().all(|contact| contact.pause != Span(0))
+        self.by_address
+            .values()
+            .all(|contact| contact.pause != Span(0))
     }
 }
 
@@ -94,7 +96,11 @@ impl Lifecycle {
         }
         if self.record.is_empty() && !self.is_swapping() {
             let mut known = self.record.contacts();
-            known.extend(self.met.iter().flat_map(|(greeting, _)| greeting.members.clone()));
+            known.extend(
+                self.met
+                    .iter()
+                    .flat_map(|(greeting, _)| greeting.members.clone()),
+            );
             targets.extend(known);
         }
         if let Some(node) = node.filter(|view| !self.is_removed(*view)) {
@@ -185,7 +191,8 @@ impl Lifecycle {
             GREET_EVERY
         };
         let mut contacts = self.contacts.by_address.iter_mut();
-        let Some((key, contact)) = contacts.find(|(_, contact)| contact.awaited == Some(number)) else {
+        let Some((key, contact)) = contacts.find(|(_, contact)| contact.awaited == Some(number))
+        else {
             return;
         };
         let (id, address) = key.clone();

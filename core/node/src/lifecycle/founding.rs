@@ -178,7 +178,8 @@ impl Lifecycle {
             return Ok(());
         }
         // The leader adds the servers of a swapped ensemble, unless they have lost their disks.
-        let is_invited = peer.expected.is_none() && import.is_some_and(|import| import.includes(own));
+        let is_invited =
+            peer.expected.is_none() && import.is_some_and(|import| import.includes(own));
         if self.record.state == State::Empty && !is_invited {
             self.enter(State::Waiting(contacts));
             self.announce();
@@ -191,7 +192,12 @@ impl Lifecycle {
     /// Picks the member whose view the advice to the operator rests on. It stays the same while it
     /// answers, so that the advice does.
     fn note_adviser(&mut self, peer: &Greeting) {
-        let rank = |greeting: &Greeting| (greeting.belongs_to() == self.settings.cluster_id, greeting.serves);
+        let rank = |greeting: &Greeting| {
+            (
+                greeting.belongs_to() == self.settings.cluster_id,
+                greeting.serves,
+            )
+        };
         let is_better = self.met.as_ref().is_none_or(|(last, at)| {
             last.from == peer.from || rank(peer) > rank(last) || self.now > *at + ADVISER_LOST_AFTER
         });

@@ -85,7 +85,8 @@ impl Lifecycle {
             .settled()
             .voters()
             .filter(|id| awaited.contains(id));
-        let is_known = peer.is_some_and(|greeting| greeting.cluster.is_some() && greeting.awaited.is_empty());
+        let is_known =
+            peer.is_some_and(|greeting| greeting.cluster.is_some() && greeting.awaited.is_empty());
         if is_known || 2 * joined.count() > awaited.len() {
             self.amend(Output::Remember, |own| own.awaited = None);
             let message = "a majority of the peer list has joined: the cluster is established";
@@ -96,12 +97,18 @@ impl Lifecycle {
 
     #[must_use]
     pub fn is_provisional(&self) -> bool {
-        self.record.history().is_some_and(|history| history.awaited.is_some())
+        self.record
+            .history()
+            .is_some_and(|history| history.awaited.is_some())
     }
 
     /// The servers of which a majority must join; empty once the cluster is established.
     pub(super) fn awaited(&self) -> Vec<NodeId> {
-        match self.record.history().and_then(|history| history.awaited.clone()) {
+        match self
+            .record
+            .history()
+            .and_then(|history| history.awaited.clone())
+        {
             Some(awaited) if awaited.is_empty() => self.settings.listed.keys().copied().collect(),
             awaited => awaited.unwrap_or_default(),
         }

@@ -66,8 +66,11 @@ impl Acknowledged {
         }
         // A ping holds only a few replicas, so retired ones must not crowd out the members.
         let members = node.configuration().members();
-        self.0
-            .retain(|mark, _| members.iter().any(|member| Mark::of(member.replica) == *mark));
+        self.0.retain(|mark, _| {
+            members
+                .iter()
+                .any(|member| Mark::of(member.replica) == *mark)
+        });
     }
 }
 

@@ -60,9 +60,16 @@ impl Lifecycle {
     #[must_use]
     pub fn applicants(&self, node: Option<View<'_>>) -> Vec<Applicant> {
         let is_added = |applicant: &Applicant| {
-            node.is_some_and(|node| node.machine().members().wanted().has_replica(&applicant.member))
+            node.is_some_and(|node| {
+                node.machine()
+                    .members()
+                    .wanted()
+                    .has_replica(&applicant.member)
+            })
         };
-        let waits = |applicant: &&Applicant| self.now < applicant.greeted_at + FORGET_AFTER && !is_added(applicant);
+        let waits = |applicant: &&Applicant| {
+            self.now < applicant.greeted_at + FORGET_AFTER && !is_added(applicant)
+        };
         self.applicants.iter().filter(waits).cloned().collect()
     }
 
@@ -92,8 +99,9 @@ impl Lifecycle {
                 MemberRole::Voter
             },
         };
-        let is_same =
-            |known: &Applicant| known.member.id == member.id && known.member.address == member.address;
+        let is_same = |known: &Applicant| {
+            known.member.id == member.id && known.member.address == member.address
+        };
         let before = self.applicants.iter().position(is_same);
         let obstacle = before.and_then(|at| self.applicants.remove(at).obstacle);
         if peer.joins && self.applicants.len() < LIMIT {
@@ -118,7 +126,11 @@ impl Lifecycle {
     }
 
     fn note_obstacle(&mut self, id: NodeId, why: &str) {
-        for applicant in self.applicants.iter_mut().filter(|waiting| waiting.member.id == id) {
+        for applicant in self
+            .applicants
+            .iter_mut()
+            .filter(|waiting| waiting.member.id == id)
+        {
             applicant.obstacle = Some(why.into());
         }
         self.emit(Output::Warn(format!(
@@ -205,7 +217,9 @@ impl Lifecycle {
     ) {
         let mut candidates = self.candidates(node);
         candidates.retain(|candidate| {
-            candidate.member.id == id && candidate.member.address == address && self.has_looked_for_rivals()
+            candidate.member.id == id
+                && candidate.member.address == address
+                && self.has_looked_for_rivals()
         });
         for candidate in candidates {
             let reason = candidate.reason;
@@ -247,7 +261,9 @@ impl Lifecycle {
             (Reason::Swap, None) => peer.cluster.is_some(),
             // It may hide later writes, so it must not complete the first majority.
             (Reason::Swap, Some(Report::Unknown(_))) => !self.is_provisional(),
-            (Reason::Swap, Some(report)) => self.import().is_some_and(|import| !import.is_behind(report)),
+            (Reason::Swap, Some(report)) => self
+                .import()
+                .is_some_and(|import| !import.is_behind(report)),
             _ => peer.replica.number() == member.replica,
         };
         if !fits {

@@ -148,7 +148,9 @@ impl Lifecycle {
     /// The clusters that `recover` has replaced by this one.
     #[must_use]
     pub fn supersedes(&self) -> &[Uid] {
-        self.record.history().map_or(&[], |history| &history.supersedes)
+        self.record
+            .history()
+            .map_or(&[], |history| &history.supersedes)
     }
 
     pub(super) fn succession(&self) -> Option<[Uid; 2]> {

@@ -122,7 +122,9 @@ fn filling(origin: Origin) -> Status {
     let remedy = Remedy::Repeat(origin);
     let command = remedy
         .command()
-        .map_or("a restore or an import".into(), |command| format!("`{command}`"));
+        .map_or("a restore or an import".into(), |command| {
+            format!("`{command}`")
+        });
     Phase::Filling.until(
         format!("{command} was interrupted in it: run that command again"),
         remedy,
@@ -288,7 +290,8 @@ impl Lifecycle {
                 .voters()
                 .any(|id| id == own);
             let listed = node.configuration().member(own);
-            listed.is_none_or(|member| member.replica != node.replica()) || is_to_vote && !node.is_voter()
+            listed.is_none_or(|member| member.replica != node.replica())
+                || is_to_vote && !node.is_voter()
         };
         if let Some(entry) = self.forgotten() {
             let message = format!(

@@ -119,7 +119,9 @@ impl Node {
 
     pub(super) fn take_peer_reports(&mut self, peers: Vec<PeerReport>, effects: &mut Vec<Effect>) {
         let facts = &mut self.facts;
-        let complaint = peers.iter().find_map(|peer| Some((peer.id, peer.rejected?)));
+        let complaint = peers
+            .iter()
+            .find_map(|peer| Some((peer.id, peer.rejected?)));
         if complaint.is_some() && facts.verdicts.complaint.is_none() {
             // Taking a snapshot verifies this member's state against its digest.
             self.snapshots.repair(Index(0));

@@ -131,7 +131,10 @@ impl Frozen {
     fn of(replica: &Replica) -> Self {
         let (meta, machine) = replica.frozen();
         // A file that is rewritten must keep the description that the log has of it.
-        let in_force = replica.raft.snapshot().filter(|snapshot| snapshot.last == meta.last);
+        let in_force = replica
+            .raft
+            .snapshot()
+            .filter(|snapshot| snapshot.last == meta.last);
         Self {
             meta: in_force.cloned().unwrap_or(meta),
             machine,
@@ -202,7 +205,9 @@ enum Incoming {
 impl Snapshots {
     pub(super) fn new(booted: Option<(SnapshotMeta, Machine)>, bytes: u64) -> Self {
         Self {
-            tree_bytes: booted.as_ref().map_or(0, |(_, machine)| machine.tree.counted_bytes()),
+            tree_bytes: booted
+                .as_ref()
+                .map_or(0, |(_, machine)| machine.tree.counted_bytes()),
             newest: booted.map(|(meta, machine)| Frozen { meta, machine }),
             previous: None,
             retired: Vec::new(),
@@ -318,7 +323,11 @@ impl Snapshots {
         if !self.has_room(replica) {
             return;
         }
-        let Some(taking) = self.taking.as_mut().filter(|taking| taking.has_next_part(replica)) else {
+        let Some(taking) = self
+            .taking
+            .as_mut()
+            .filter(|taking| taking.has_next_part(replica))
+        else {
             return;
         };
         let Some(cursor) = taking.cursor.take() else {
@@ -387,7 +396,9 @@ impl Snapshots {
         let includes = |last: SaveId, parts: u32| parts > 0 && id.0 > last.0 - u64::from(parts);
         if (self.taking.as_ref()).is_some_and(|taking| includes(taking.id, taking.number)) {
             self.stop_taking();
-        } else if (self.receiving.as_ref()).is_some_and(|receiving| includes(receiving.id, receiving.number)) {
+        } else if (self.receiving.as_ref())
+            .is_some_and(|receiving| includes(receiving.id, receiving.number))
+        {
             self.stop_receiving();
         } else {
             return;

@@ -27,7 +27,9 @@ impl SnapshotFiles {
             }
         } else {
             self.unfinished
-                .take_if(|unfinished| unfinished.meta == part.meta && unfinished.parts.len() == part.number as usize)
+                .take_if(|unfinished| {
+                    unfinished.meta == part.meta && unfinished.parts.len() == part.number as usize
+                })
                 .ok_or(StoreError::PartOutOfOrder)?
         };
         image.parts.push(part.bytes);

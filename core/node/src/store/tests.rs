@@ -71,9 +71,14 @@ fn assert_survives(cluster: &mut TestCluster, prefix: &str, count: usize) {
         let view = cluster.nodes[at].view();
         assert_eq!(boot.vote.term, view.term());
         assert_eq!(boot.vote.voted_for, view.voted_for());
-        assert_eq!(boot.snapshot.map(|snapshot| snapshot.meta).as_ref(), view.snapshot());
+        assert_eq!(
+            boot.snapshot.map(|snapshot| snapshot.meta).as_ref(),
+            view.snapshot()
+        );
         let indexes = view.first_index().0..=view.last().index.0;
-        let log: Vec<_> = indexes.filter_map(|index| view.entry(Index(index))).collect();
+        let log: Vec<_> = indexes
+            .filter_map(|index| view.entry(Index(index)))
+            .collect();
         let stored = boot.log.iter();
         let stored = stored.filter(|entry| entry.id.index >= view.first_index());
         assert_eq!(Vec::from_iter(stored), log);

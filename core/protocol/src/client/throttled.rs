@@ -88,7 +88,12 @@ impl Client {
             Request::RemoveWatches { path: other, .. } => other == path,
             _ => false,
         };
-        if self.throttled.calls.iter().any(|call| removes(&call.request)) {
+        if self
+            .throttled
+            .calls
+            .iter()
+            .any(|call| removes(&call.request))
+        {
             self.end_pause();
         }
         for call in &mut self.pending {

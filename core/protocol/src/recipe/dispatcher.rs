@@ -220,7 +220,12 @@ impl Dispatcher {
     }
 
     fn watch(&self) -> Option<(Request, Step)> {
-        if self.is_watching || self.workers.select(|worker| worker.verdict.is_none()).is_empty() {
+        if self.is_watching
+            || self
+                .workers
+                .select(|worker| worker.verdict.is_none())
+                .is_empty()
+        {
             return None;
         }
         Some((add_watch(&self.path, WatchMode::Recursive), Step::Watching))
@@ -278,7 +283,11 @@ impl Dispatcher {
 
     /// Parts a worker from its entry. A receipt that may have outlived the claim is deleted.
     fn unassign(&mut self, id: u64) {
-        if let Some(path) = self.workers.get(id).and_then(|worker| self.receipt_of(worker)) {
+        if let Some(path) = self
+            .workers
+            .get(id)
+            .and_then(|worker| self.receipt_of(worker))
+        {
             self.leftovers.insert(0, path);
         }
         self.workers.assign(id, None);

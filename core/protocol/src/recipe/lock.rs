@@ -549,7 +549,9 @@ fn limit_of(name: &str) -> Option<u32> {
 /// The contender with the lowest sequence number.
 pub(super) fn first_contender(names: &[String]) -> Option<&String> {
     let marks = Kind::Exclusive.yields_to();
-    let numbered = names.iter().filter_map(|name| Some((number(name, marks)?, name)));
+    let numbered = names
+        .iter()
+        .filter_map(|name| Some((number(name, marks)?, name)));
     let first = numbered.reduce(|a, b| if precedes(a.0, b.0) { a } else { b });
     first.map(|(_, name)| name)
 }

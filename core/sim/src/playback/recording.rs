@@ -61,6 +61,8 @@ struct Standpoint {
 struct State {
     /// Whether its own records tell of it. Until then, what others hear from it does.
     speaks: bool,
+    /// Whether its records have a gap here.
+    is_silent: bool,
     status: Option<MemberStatus>,
     progress: Progress,
     /// When it last heard its leader.
@@ -242,6 +244,7 @@ impl Recording {
                 self.at.down.push(node);
                 return Some(EventDetail::Died { node, lost: 0 });
             }
+            Happening::Gap(begins) => self.at.members.entry(node).or_default().is_silent = *begins,
             Happening::Unheard => drop(self.at.members.remove(&node)),
             Happening::MemberStatus(status) => {
                 let state = self.at.members.entry(node).or_default();
@@ -457,7 +460,7 @@ impl ClusterView for Recording {
     }
 
     fn member(&self, id: NodeId) -> Option<MemberView> {
-        let state = self.at.members.get(&id)?;
+        let state = self.at.members.get(&id).filter(|state| !state.is_silent)?;
         let (status, progress) = (state.status?, state.progress);
         Some(MemberView {
             id,

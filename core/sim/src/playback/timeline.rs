@@ -52,19 +52,21 @@ pub(super) enum Happening {
     Died,
     /// A member without a recording was heard for the last time, and nobody has missed it since.
     Unheard,
+    /// A member records nothing from here on, as a frozen one does, or it records again.
+    Gap(bool),
 }
 
 impl Happening {
     /// Its place among those of one step.
     const fn rank(&self) -> u8 {
         match self {
-            Self::Booted => 0,
+            Self::Booted | Self::Gap(false) => 0,
             Self::Arrived(_) | Self::PeerLost(_) => 1,
             Self::Note(_) => 2,
             Self::MemberStatus(_) | Self::Progress(_) => 3,
             Self::Sent(_) => 4,
             Self::Lost(_) => 5,
-            Self::Died | Self::Unheard => 6,
+            Self::Died | Self::Unheard | Self::Gap(true) => 6,
         }
     }
 }
@@ -98,6 +100,7 @@ impl Timeline {
         timeline.lost(members, &clocks, open);
         for member in members {
             timeline.own(member, &clocks);
+            timeline.gaps(member, &clocks);
         }
         timeline.silences(ids, members, &clocks);
         let key = |moment: &Moment| (moment.time, moment.node, moment.what.rank());
@@ -229,6 +232,25 @@ impl Timeline {
                 _ => continue,
             };
             self.add(clocks.common(id, record.time), id, what);
+        }
+    }
+
+    /// Finds the times in which a member records nothing. One that runs hears a leader, or
+    /// campaigns.
+    fn gaps(&mut self, member: &Member, clocks: &Clocks) {
+        let Recorder {
+            id,
+            election,
+            members,
+            ..
+        } = &member.recorder;
+        let longest = SILENCE.max(election.1.times(2));
+        for pair in member.records.windows(2).filter(|_| members.len() > 1) {
+            let (last, next) = (pair[0].time, pair[1].time);
+            if last >= member.whole_since && next.since(last) > longest {
+                self.add(clocks.common(*id, last), *id, Happening::Gap(true));
+                self.add(clocks.common(*id, next), *id, Happening::Gap(false));
+            }
         }
     }
 

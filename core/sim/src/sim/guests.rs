@@ -100,7 +100,10 @@ mod tests {
                 .is_none(),
             "seed {seed}"
         );
-        assert!(sim.contenders.iter().any(|contender| contender.holds()), "seed {seed}");
+        assert!(
+            sim.contenders.iter().any(|contender| contender.holds()),
+            "seed {seed}"
+        );
         sim
     }
 

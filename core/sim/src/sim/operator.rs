@@ -74,12 +74,15 @@ impl Sim {
 
     /// Whether a member runs an earlier version.
     pub(crate) fn is_old(&self, id: NodeId) -> bool {
-        self.member(id).is_some_and(|member| member.level < FEATURE_LEVEL)
+        self.member(id)
+            .is_some_and(|member| member.level < FEATURE_LEVEL)
     }
 
     /// Whether a member ignores this message because it runs an earlier version. It may only be asked for its level.
     pub(crate) fn is_too_new(&mut self, id: NodeId, message: &PeerMessage) -> bool {
-        let ignores = self.member(id).is_some_and(|member| message.level() > member.level);
+        let ignores = self
+            .member(id)
+            .is_some_and(|member| message.level() > member.level);
         if ignores && !matches!(message, PeerMessage::AskLevel { .. }) {
             let text = format!("member {id} was sent {message:?}");
             self.breach(Property::FeatureLevelSupported, text);
@@ -143,7 +146,9 @@ impl Sim {
         for (_, client) in self.clients.iter_mut() {
             client.expect_expiry();
         }
-        self.contenders.iter_mut().for_each(|contender| contender.orphan());
+        self.contenders
+            .iter_mut()
+            .for_each(|contender| contender.orphan());
         for id in self.nodes() {
             self.boot(id);
         }

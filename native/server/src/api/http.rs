@@ -113,7 +113,8 @@ pub(crate) async fn serve_behind(
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle.clone());
     let router = origins::restrict(router, &handle.security.allowed_origins);
-    let [commands, metrics] = [commands, metrics].map(|router| monitoring::guarded(router, handle.clone()));
+    let [commands, metrics] =
+        [commands, metrics].map(|router| monitoring::guarded(router, handle.clone()));
     let only_at = side.main_address.map(|address| (address, commands.clone()));
     let routes = port::Routes::from(router.clone()).only_at(only_at);
     let shared = (endpoint, limits::Limits::of(&site));
@@ -139,8 +140,9 @@ pub(crate) async fn serve_behind(
         }
     };
     let others = port::serve(listener, false, shared.clone(), routes, SILENCE_LIMIT);
-    let survey = Survey::new(site.peers.clone(), status::for_members).run(survey_requests);
-    let answers = answer_members(site.peers.clone(), status::for_members);
+    let summarize = status::for_members(&handle.security);
+    let survey = Survey::new(site.peers.clone(), summarize).run(survey_requests);
+    let answers = answer_members(site.peers.clone(), summarize);
     tokio::join!(
         run_calls,
         others,

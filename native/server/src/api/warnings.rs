@@ -60,8 +60,11 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     // The leader speaks for all members, but a server with the leader's own number greets only the others.
     let leader = peers.lifecycle().with_view(|view| view.leader()).flatten();
     let mut applicants = membership::applicants(peers);
-    applicants.retain(|applicant| [Some(peers.own_id()), Some(applicant.member.id)].contains(&leader));
-    let advice = applicants.iter().map(|applicant| membership::advice_on(peers, applicant));
+    applicants
+        .retain(|applicant| [Some(peers.own_id()), Some(applicant.member.id)].contains(&leader));
+    let advice = applicants
+        .iter()
+        .map(|applicant| membership::advice_on(peers, applicant));
     warnings.extend(advice.map(of_kind("waiting_server")));
     warnings
 }

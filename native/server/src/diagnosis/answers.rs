@@ -111,7 +111,9 @@ pub fn stale_addresses(answers: &Answers) -> Vec<&str> {
     let has_answered = |id| statuses(answers).any(|(_, status)| status.id == Some(id));
     let is_complete = answers.values().flatten().any(|answer| {
         let members = &answer.status.members;
-        answer.leads() && !members.is_empty() && members.iter().all(|member| has_answered(member.id))
+        answer.leads()
+            && !members.is_empty()
+            && members.iter().all(|member| has_answered(member.id))
     });
     let is_listed = |server: &str| {
         statuses(answers)
@@ -143,7 +145,11 @@ pub fn several_clusters(answers: &Answers) -> Option<String> {
         } else {
             "without a leader"
         };
-        let znodes = members.iter().map(|(_, status)| status.znodes).max().unwrap_or(0);
+        let znodes = members
+            .iter()
+            .map(|(_, status)| status.znodes)
+            .max()
+            .unwrap_or(0);
         format!("{}: {state}, {znodes} znodes", servers.join(", "))
     };
     let clusters: Vec<String> = clusters.values().map(describe).collect();
@@ -161,7 +167,8 @@ pub fn several_clusters(answers: &Answers) -> Option<String> {
 fn succession(answers: &Answers) -> Option<String> {
     statuses(answers).find_map(|(_, new)| {
         new.supersedes.iter().find_map(|id| {
-            let old = || statuses(answers).filter(|(_, status)| status.cluster.as_ref() == Some(id));
+            let old =
+                || statuses(answers).filter(|(_, status)| status.cluster.as_ref() == Some(id));
             let old_serves = old().any(|(_, status)| status.leader.is_some());
             let prevails = recovery_prevails(!new.is_in("provisional"), old_serves);
             let servers = Vec::from_iter(old().map(|(server, _)| server.as_str())).join(", ");
@@ -180,7 +187,11 @@ pub fn statuses(answers: &Answers) -> impl Iterator<Item = (&String, &Status)> {
 
 /// The servers that requests can be sent to.
 pub fn reachable(answers: &Answers) -> impl Iterator<Item = (&String, &Status)> {
-    statuses(answers).filter(|(at, _)| answers[*at].as_ref().is_ok_and(|answer| answer.relayed.is_none()))
+    statuses(answers).filter(|(at, _)| {
+        answers[*at]
+            .as_ref()
+            .is_ok_and(|answer| answer.relayed.is_none())
+    })
 }
 
 /// The status in a member's report. `base` is that of the server which has passed it on.

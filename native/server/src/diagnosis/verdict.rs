@@ -83,7 +83,8 @@ fn why_no_leader(answers: &Answers) -> String {
         messages.push(format!("Unreachable: {}", down.join(", ")));
     }
     messages.extend(
-        statuses(answers).find_map(|(server, status)| Some(format!("{server}: {}", status.obstacle()?))),
+        statuses(answers)
+            .find_map(|(server, status)| Some(format!("{server}: {}", status.obstacle()?))),
     );
     messages.join(". ")
 }

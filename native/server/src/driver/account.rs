@@ -203,8 +203,10 @@ impl Account {
         let queued = socket.and_then(Socket::unacknowledged);
         let before = self.queued.replace(queued.unwrap_or(0));
         output.taken = (output.taken + before).saturating_sub(queued.unwrap_or(0));
-        output.awaits_server =
-            queued.map_or_else(|| socket.is_some_and(Socket::has_room), |queued| queued == 0);
+        output.awaits_server = queued.map_or_else(
+            || socket.is_some_and(Socket::has_room),
+            |queued| queued == 0,
+        );
         let accounts = &mut self.node.shared.ledger.borrow_mut().accounts;
         accounts.report_output(self.id, output, self.node.now());
         self.ring_if_contended(accounts);

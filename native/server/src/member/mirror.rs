@@ -36,8 +36,8 @@ impl Source {
     /// Prepares to follow the ensemble. A new member first copies its data, unless this is only a check of the settings.
     pub fn prepare(self, server: &Setup, is_check: bool) -> anyhow::Result<Follower> {
         let tls = QuorumTls::read(&self.zoo_cfg)?;
-        let tls =
-            tls.map(|tls| QuorumConnector::load(&tls.key_store, &tls.trust_store, tls.verifies_host));
+        let tls = tls
+            .map(|tls| QuorumConnector::load(&tls.key_store, &tls.trust_store, tls.verifies_host));
         let tls = tls
             .transpose()
             .context("cannot load the key store or trust store for sslQuorum")?;

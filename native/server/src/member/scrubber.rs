@@ -152,7 +152,9 @@ impl Scrubber {
         let is_done = || {
             node.with_view(|view| {
                 view.snapshot_health().saved > before.saved
-                    && view.snapshot().is_some_and(|snapshot| snapshot.last.index >= applied)
+                    && view
+                        .snapshot()
+                        .is_some_and(|snapshot| snapshot.last.index >= applied)
             })
         };
         until(|| {

@@ -62,7 +62,8 @@ fn search(volume: &Path) -> Option<PathBuf> {
         if is_data_dir(&folder) {
             return Some(folder);
         }
-        let below = entries(&folder).filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        let below =
+            entries(&folder).filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
         folders.extend(below.map(|entry| entry.path()));
     }
     None

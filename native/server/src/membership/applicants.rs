@@ -69,7 +69,11 @@ fn runs(peers: &Peers, member: &Member) -> bool {
 /// If the member still runs, or no such server answers.
 pub(crate) async fn successor_of(peers: &Peers, old: &Member) -> Result<Member, String> {
     let id = old.id;
-    if runs(peers, old) && applicants(peers).iter().all(|applicant| applicant.member.id != id) {
+    if runs(peers, old)
+        && applicants(peers)
+            .iter()
+            .all(|applicant| applicant.member.id != id)
+    {
         return Err(format!(
             "member {id} is still running, and no empty server has its ID: there is \
              nothing to replace"
@@ -79,7 +83,8 @@ pub(crate) async fn successor_of(peers: &Peers, old: &Member) -> Result<Member, 
         return Err(still_runs(id));
     }
     let mut applicants = applicants(peers);
-    applicants.retain(|applicant| applicant.member.id == id && !applicant.member.address.is_empty());
+    applicants
+        .retain(|applicant| applicant.member.id == id && !applicant.member.address.is_empty());
     let address = match &applicants[..] {
         [] => old.address.clone(),
         [one] => one.member.address.clone(),

@@ -60,7 +60,10 @@ fn log_absences(peers: &Peers, absent: &mut BTreeMap<NodeId, Absence>, warnings:
             _ => format!("member {}", member.id),
         };
         if link.is_up {
-            if absent.remove(&member.id).is_some_and(|absence| absence.is_logged) {
+            if absent
+                .remove(&member.id)
+                .is_some_and(|absence| absence.is_logged)
+            {
                 tracing::info!("{name} is reachable again");
             }
             continue;

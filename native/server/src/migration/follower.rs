@@ -74,7 +74,12 @@ impl Follower {
     }
 
     pub(crate) fn intent(&self) -> Intent {
-        Intent::Mirror(self.servers.values().map(|server| server.quorum.clone()).collect())
+        Intent::Mirror(
+            self.servers
+                .values()
+                .map(|server| server.quorum.clone())
+                .collect(),
+        )
     }
 
     /// Copies all that ZooKeeper has.
@@ -248,7 +253,10 @@ impl Progress {
     fn survey(&mut self, mirror: &Mirror, tree: &Tree, feed: &Feed) -> io::Result<Option<Survey>> {
         let (task, is_wanted, seen) = feed.ask(|peers| {
             peers.lifecycle().look(|lifecycle, _| {
-                let seen = lifecycle.record().mirror().map(|mirror| mirror.ports.clone());
+                let seen = lifecycle
+                    .record()
+                    .mirror()
+                    .map(|mirror| mirror.ports.clone());
                 (
                     task_of(peers),
                     lifecycle.wants_take_over(),

@@ -25,14 +25,15 @@ pub(crate) fn find(
     let has_port = |process: &ServerProcess| {
         process.sockets.iter().any(|socket| {
             let ip = socket.ip().to_canonical();
-            wanted
-                .iter()
-                .any(|address| address.port() == socket.port() && (ip.is_unspecified() || ip == address.ip()))
+            wanted.iter().any(|address| {
+                address.port() == socket.port() && (ip.is_unspecified() || ip == address.ip())
+            })
         })
     };
     let is_given = |file: &Path| zoo_cfg.is_some_and(|given| is_same_file(file, given));
     let has_file = |process: &ServerProcess| {
-        Running::settings_file(process).is_some_and(|relative| is_given(&process.resolve(&relative)))
+        Running::settings_file(process)
+            .is_some_and(|relative| is_given(&process.resolve(&relative)))
     };
     let (mut all, hidden) = ServerProcess::java();
     let with_port = all.iter().position(has_port);
@@ -48,7 +49,8 @@ pub(crate) fn find(
             None => Ok(None),
         };
     };
-    let address = address.filter(|_| with_port.is_some() && port.is_some_and(|port| !port.is_secure));
+    let address =
+        address.filter(|_| with_port.is_some() && port.is_some_and(|port| !port.is_secure));
     let clients = address.map(ClientPort::plain);
     let ask = |word| clients.as_ref()?.answer(word);
     let mut running = Running::new(all.swap_remove(index), &ask("conf").unwrap_or_default())?;
@@ -56,10 +58,10 @@ pub(crate) fn find(
         running.file = path.to_owned();
     }
     running.version = clients.as_ref().and_then(ClientPort::version);
-    running.words.extend(
-        PROBED_WORDS.into_iter().filter(|word| {
+    running
+        .words
+        .extend(PROBED_WORDS.into_iter().filter(|word| {
             ask(word).is_some_and(|answer| !answer.is_empty() && !answer.contains("not executed"))
-        }),
-    );
+        }));
     Ok(Some(running))
 }

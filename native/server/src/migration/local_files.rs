@@ -142,7 +142,10 @@ impl<'a> Directories<'a> {
             )
         }));
         // With this file, an operator tells ZooKeeper that the server is new.
-        if !self.paths().any(|folder| folder.join("initialize").exists()) {
+        if !self
+            .paths()
+            .any(|folder| folder.join("initialize").exists())
+        {
             signs.extend(
                 self.0
                     .needs_data

@@ -74,7 +74,8 @@ impl ClientPort {
             Some(store) => (Some(store), &passwords.zk_key_store),
             None => (security.key.as_ref(), &passwords.key),
         };
-        let is_text = |answer: String| answer.starts_with(|letter: char| letter.is_ascii_alphabetic());
+        let is_text =
+            |answer: String| answer.starts_with(|letter: char| letter.is_ascii_alphabetic());
         if let Some(path) = path
             && !port.answer("srvr").is_some_and(is_text)
         {

@@ -239,7 +239,10 @@ impl Present {
 
         let clients = verifier(clients)?;
         let own = (certificate, key);
-        let for_zookeeper = files.zk_key_store.as_ref().map_or(own, |store| (store, store));
+        let for_zookeeper = files
+            .zk_key_store
+            .as_ref()
+            .map_or(own, |store| (store, store));
         Ok(Self {
             http: acceptor(own, both)?,
             zookeeper: acceptor(for_zookeeper, clients.clone())?,

@@ -90,7 +90,9 @@ mod tests {
         let leftover = AtomicFile::create(&path).unwrap();
         AtomicFile::create(&path).unwrap().keep().unwrap();
         drop(leftover);
-        let left = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
+        let left = fs::read_dir(&folder)
+            .unwrap()
+            .map(|entry| entry.unwrap().path());
         assert_eq!(Vec::from_iter(left), [path]);
     }
 }

@@ -36,7 +36,10 @@ pub(crate) fn available() -> Option<Limit> {
         bytes,
         source: Source::Machine,
     });
-    limit.into_iter().chain(machine).min_by_key(|limit| limit.bytes)
+    limit
+        .into_iter()
+        .chain(machine)
+        .min_by_key(|limit| limit.bytes)
 }
 
 fn physical() -> Option<u64> {
@@ -52,7 +55,10 @@ fn cgroup_limit(groups: &[ControlGroup], root: &Path) -> Option<Limit> {
         let files = if controllers.is_empty() {
             // Above `memory.high`, the kernel throttles a process until it is useless.
             [("memory.max", ""), ("memory.high", "")]
-        } else if controllers.split(',').any(|controller| controller == "memory") {
+        } else if controllers
+            .split(',')
+            .any(|controller| controller == "memory")
+        {
             // The second includes the groups that a container cannot see.
             [
                 ("memory.limit_in_bytes", ""),

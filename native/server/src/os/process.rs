@@ -75,7 +75,8 @@ impl ServerProcess {
     pub(crate) fn predates(&self, file: &Path) -> bool {
         // `cp -p` and `mv` keep the time of the last modification, but not that of the last change.
         fs::metadata(file).is_ok_and(|metadata| {
-            let changed = core::time::Duration::new(metadata.ctime() as u64, metadata.ctime_nsec() as u32);
+            let changed =
+                core::time::Duration::new(metadata.ctime() as u64, metadata.ctime_nsec() as u32);
             SystemTime::UNIX_EPOCH + changed > self.started
         })
     }

@@ -174,7 +174,9 @@ impl Access {
             row.map(|row| row.2)
         };
         let mut flagged = parameters.iter().map(|flag| format!("{route}?{flag}"));
-        flagged.find_map(|route| find(&route)).or_else(|| find(route))
+        flagged
+            .find_map(|route| find(&route))
+            .or_else(|| find(route))
     }
 
     /// Whether the table has this route, with any method.

@@ -336,7 +336,9 @@ impl DataDir {
 
     /// Whether the path still leads to this directory, which may have been deleted or moved aside.
     pub(crate) fn is_in_place(&self) -> bool {
-        self.path.metadata().is_ok_and(|metadata| metadata.ino() == self.inode)
+        self.path
+            .metadata()
+            .is_ok_and(|metadata| metadata.ino() == self.inode)
             && ["lock", "identity"]
                 .iter()
                 .any(|name| self.path.join(name).exists())

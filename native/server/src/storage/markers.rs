@@ -59,7 +59,11 @@ pub(super) fn read_into(path: &Path, history: &mut History) -> io::Result<()> {
 pub(super) fn write(path: &Path, history: Option<&History>) -> io::Result<()> {
     set_awaited(path, history.and_then(|history| history.awaited.as_deref()))?;
     let unswapped = history.filter(|history| history.import.is_none());
-    set(path, FILES, unswapped.and_then(|history| history.files.as_ref()))?;
+    set(
+        path,
+        FILES,
+        unswapped.and_then(|history| history.files.as_ref()),
+    )?;
     set(
         path,
         PORTS,

@@ -77,7 +77,8 @@ impl Identity {
     pub fn record(&self, path: &Path) -> io::Result<Record> {
         // An older release drops the record when it rewrites the file. A program that uses this
         // type keeps it, but may have changed the other fields.
-        let is_current = |record: &Record| Self::of(self.node, record, self.clients.clone()) == *self;
+        let is_current =
+            |record: &Record| Self::of(self.node, record, self.clients.clone()) == *self;
         let stored = self.record.clone().filter(is_current);
         let has_markers = stored.is_none() || self.format == OLD_VERSION;
         let mut record = stored.unwrap_or_else(|| self.record_of_fields());

@@ -81,7 +81,11 @@ pub fn read(data: &Path) -> anyhow::Result<Salvaged> {
     }
     let (mut salvage, base) = base(data, &log, &mut notes)?;
     // A log that contradicts a received snapshot was about to be dropped.
-    if log.entries.get(&base.index).is_some_and(|entry| entry.id != base) {
+    if log
+        .entries
+        .get(&base.index)
+        .is_some_and(|entry| entry.id != base)
+    {
         log.entries.clear();
     }
     let (mut last, mut unreadable) = (base.index, log.last().0.saturating_sub(base.index.0));

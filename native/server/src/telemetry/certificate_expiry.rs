@@ -75,7 +75,9 @@ fn relevant(all: &[Validity], now: SystemTime) -> impl Iterator<Item = &Validity
         if one.is_own() || one.until >= now {
             return true;
         }
-        let is_our_issuer = all.iter().any(|other| other.is_own() && other.issuer == one.name);
+        let is_our_issuer = all
+            .iter()
+            .any(|other| other.is_own() && other.issuer == one.name);
         let mut valid = all
             .iter()
             .filter(|other| other.setting == one.setting && other.holds(now));

@@ -134,7 +134,8 @@ impl PlaceArgs {
     pub(crate) fn memory_warning(&self, tree: &Tree) -> Option<String> {
         // As for `serve`, the variable takes precedence over the files.
         let variable = std::env::var("OTTERKEEPER_MEMORY_BYTES");
-        let flags = toml::Table::from_iter(variable.map(|bytes| ("memory-bytes".into(), bytes.into())));
+        let flags =
+            toml::Table::from_iter(variable.map(|bytes| ("memory-bytes".into(), bytes.into())));
         let flags = Settings::try_from(flags).unwrap_or_default();
         let settings = flags.clone().over_file(self.files.config.as_ref());
         memory_warning(&settings.unwrap_or(flags), tree)

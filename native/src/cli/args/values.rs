@@ -47,7 +47,7 @@ pub(crate) fn zxid(text: &str) -> Result<Index, String> {
 
 /// Parses a decimal number, or a hexadecimal one after `0x`.
 fn number(text: &str, what: &str) -> Result<u64, String> {
-    let number = match text.strip_prefix("0x") {
+    let number = match text.to_ascii_lowercase().strip_prefix("0x") {
         Some(digits) => u64::from_str_radix(digits, 16),
         None => text.parse(),
     };

@@ -124,7 +124,9 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
     let mut out = io::stdout();
     let mut usable = Vec::new();
     for path in paths {
-        match Survivor::read(path).and_then(|survivor| survivor.check_recoverable().map(|()| survivor)) {
+        match Survivor::read(path)
+            .and_then(|survivor| survivor.check_recoverable().map(|()| survivor))
+        {
             Ok(it) => {
                 let (id, last) = (it.identity.node, it.last_entry());
                 let mark = it.forgotten.map_or_else(String::new, |entry| {
@@ -146,11 +148,18 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
     let Some(best) = usable.iter().rev().max_by_key(rank) else {
         bail!("no directory can be recovered");
     };
-    if usable.iter().any(|candidate| candidate.cluster != best.cluster) {
+    if usable
+        .iter()
+        .any(|candidate| candidate.cluster != best.cluster)
+    {
         bail!("these directories belong to different clusters, so their logs cannot be compared");
     }
     let path = best.path.display();
-    let advice = match usable.iter().filter_map(|candidate| candidate.forgotten).max() {
+    let advice = match usable
+        .iter()
+        .filter_map(|candidate| candidate.forgotten)
+        .max()
+    {
         Some(_) if best.forgotten.is_some() => format!(
             "{path} is an old copy, and lacks acknowledged writes. Use it only if no member has a \
              directory without that mark."

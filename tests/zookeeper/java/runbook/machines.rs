@@ -264,7 +264,11 @@ impl Machines {
     pub(super) fn wait_for_zookeeper(&self) {
         for server in self.zookeeper_addresses() {
             let what = format!("ZooKeeper serves at {server}");
-            wait_until(&what, || word(&server, "srvr"), |answer| answer.contains("Mode: "));
+            wait_until(
+                &what,
+                || word(&server, "srvr"),
+                |answer| answer.contains("Mode: "),
+            );
         }
     }
 

@@ -104,7 +104,11 @@ fn move_securely(section: &str, site: Site, credentials: &Credentials) {
         format!("server.principal={SERVICE}@{REALM}"),
     ]);
     let mut java = jaas("Client", "ann");
-    java.extend(properties.iter().map(|property| format!("-Dzookeeper.{property}")));
+    java.extend(
+        properties
+            .iter()
+            .map(|property| format!("-Dzookeeper.{property}")),
+    );
     let outcome = move_over(&mut machines, section, &java);
     if section == MIRROR {
         machines.hand_over_to_the_service();

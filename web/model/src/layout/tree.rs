@@ -228,7 +228,11 @@ impl Walk<'_> {
         let is_child = |znode: &&Znode<'_>| split(znode.path()).0 == path.trim_end_matches('/');
         children.extend(self.deleted.iter().filter(is_child).map(order));
         children.sort_unstable();
-        let room = self.places.iter().find(|place| place.0 == path).map(|place| place.1);
+        let room = self
+            .places
+            .iter()
+            .find(|place| place.0 == path)
+            .map(|place| place.1);
         // Each row more would shrink the whole picture on a phone.
         let room = room.map(|room| if self.is_tall { room.min(3) } else { room });
         let mut placed = Vec::new();
@@ -297,7 +301,11 @@ impl Walk<'_> {
 fn order<'a>(znode: &Znode<'a>) -> (Option<u64>, u64, &'a str) {
     let (path, stat) = (znode.path(), znode.stat());
     let arrival = u64::from(stat.ephemeral_owner.0 != 0) * stat.czxid.0;
-    (sequence(split(path).1).map(|number| number.1), arrival, path)
+    (
+        sequence(split(path).1).map(|number| number.1),
+        arrival,
+        path,
+    )
 }
 
 /// The parent of a path, which is empty for the root, and its name.

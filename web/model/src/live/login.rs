@@ -18,6 +18,8 @@ pub enum SignIn {
     Open,
     /// The server is being asked about the token.
     Checking,
+    /// There is a password, but no user.
+    NoUser,
     WrongToken,
     Failed(ApiError),
 }

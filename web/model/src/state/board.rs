@@ -122,7 +122,9 @@ impl Model {
 
     fn all_choices(&self) -> Vec<Choice> {
         let attempt = self.course.attempt.as_ref();
-        let board = attempt.map(|attempt| attempt.board).or_else(|| self.scene());
+        let board = attempt
+            .map(|attempt| attempt.board)
+            .or_else(|| self.scene());
         let (sim, mut choices) = (self.sim(), Vec::new());
         for button in board.into_iter().flat_map(|board| &board.buttons) {
             let mut offer = |variable: &str, target: String, nodes, client| {
@@ -175,7 +177,10 @@ impl Model {
 
     /// Whether a script is aimed at the holder of something, and a client can become that.
     fn has_candidate(&self, script: &str) -> bool {
-        let running = self.sim().clients().filter(|client| client.attached && !client.paused);
+        let running = self
+            .sim()
+            .clients()
+            .filter(|client| client.attached && !client.paused);
         let mut recipes = running.flat_map(|client| self.sim().statuses(client.id));
         recipes.any(|(kind, path, _)| {
             kind != RecipeKind::Producer && script.starts_with(&format!("awake {path} "))
@@ -219,7 +224,11 @@ impl Model {
     /// Whether a script line would change anything.
     fn is_possible(&self, line: &str) -> bool {
         let sim = self.sim();
-        let is_frozen = |id: ClientId| sim.clients().find(|client| client.id == id).map(|client| client.paused);
+        let is_frozen = |id: ClientId| {
+            sim.clients()
+                .find(|client| client.id == id)
+                .map(|client| client.paused)
+        };
         let is_rule = self
             .course
             .attempt
@@ -249,7 +258,9 @@ impl Model {
                 SimAction::Client {
                     request: Request::Write(_),
                     ..
-                } if is_rule => sim.actions().all(|action| action.intervention != *intervention),
+                } if is_rule => sim
+                    .actions()
+                    .all(|action| action.intervention != *intervention),
                 SimAction::KillClient(client)
                 | SimAction::Client { client, .. }
                 | SimAction::Recipe { client, .. } => is_frozen(client).is_some(),

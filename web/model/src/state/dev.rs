@@ -89,11 +89,16 @@ impl Dev {
         }
         if has_changed {
             let last = |place: usize| self.demo.as_ref()?.clients.get(place)?.1.clone();
-            self.outdated = [0, 1].map(|place| last(place).filter(|last| last.1 == Outcome::Accepted));
+            self.outdated =
+                [0, 1].map(|place| last(place).filter(|last| last.1 == Outcome::Accepted));
         }
         (self.nodes, self.groups) = (nodes, groups);
         self.demo = report.demo.as_ref().map(demo);
-        let known = self.chronicle.elections.last().map(|election| election.term);
+        let known = self
+            .chronicle
+            .elections
+            .last()
+            .map(|election| election.term);
         let leader = leader(self).and_then(|id| self.node(id));
         if let Some(new) = leader.filter(|leader| known < Some(leader.term)) {
             let (term, id) = (new.term, new.id);

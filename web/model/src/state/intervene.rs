@@ -232,7 +232,10 @@ impl Model {
     fn sides(&self, leader: Option<NodeId>) -> [Vec<NodeId>; 2] {
         let mut minority: Vec<NodeId> = self.sim().nodes().collect();
         let timeout = |id: &NodeId| {
-            let timer = self.cluster().member(*id).map(|member| member.election_timer);
+            let timer = self
+                .cluster()
+                .member(*id)
+                .map(|member| member.election_timer);
             timer.map(|(armed, due)| due.since(armed))
         };
         let is_voter = |id: &NodeId| Some(*id) != leader && votes(self.sim(), *id);

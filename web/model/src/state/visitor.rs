@@ -322,7 +322,12 @@ fn follow_own_link(model: &mut Model, findings: &mut Findings) {
     let [sent, read] = [&mut *model, &mut reader].map(|side| {
         side.judge();
         let cells = Vec::from_iter(side.log_table().rows.into_iter().map(|row| row.cells));
-        (side.digest(), side.shows_tree(), side.narration().text, cells)
+        (
+            side.digest(),
+            side.shows_tree(),
+            side.narration().text,
+            cells,
+        )
     });
     if sent != read {
         findings.add(

@@ -70,7 +70,10 @@ fn bars(words: &Words, demo: &Demo, chronicle: &Chronicle) -> Html {
     let most = demo.rate.iter().copied().max().unwrap_or(0).max(1);
     let bars = demo.rate.iter().enumerate().map(|(place, count)| {
         let end = now.saturating_sub((demo.rate.len() - 1 - place) as u64 * BAR_MS);
-        let election = chronicle.elections.iter().rfind(|election| election.at <= end);
+        let election = chronicle
+            .elections
+            .iter()
+            .rfind(|election| election.at <= end);
         let class = election.map(|election| term_class(election.term.0));
         let title = words.with("demo-rate", &args![n = count * 2]);
         html! { <i {class} {title} style={format!("height:{}%", count * 100 / most)}></i> }

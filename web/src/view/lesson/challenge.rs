@@ -76,7 +76,8 @@ fn name(model: &Model, choice: &Choice) -> String {
 /// A row of moves, and a row with the targets of the picked one.
 fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choice]) -> Html {
     let aimed = || choices.iter().filter(|choice| !choice.target.is_empty());
-    let picked = aimed().find(|choice| attempt.picked.is_none_or(|name| name == choice.button.name));
+    let picked =
+        aimed().find(|choice| attempt.picked.is_none_or(|name| name == choice.button.name));
     let picked = picked.map(|choice| choice.button.name);
     // A button that is really disabled would lose the keyboard's focus as soon as it is pressed.
     let press = |choice: &Choice, label: String| {

@@ -60,7 +60,9 @@ pub(crate) fn Document(props: &DocumentProps) -> Html {
     let inside = match &props.sheet {
         Sheet::Teachers => teachers(words),
         Sheet::Server => server(words),
-        Sheet::Lesson(name) if let Some(board) = challenges().find(|board| board.name() == name) => {
+        Sheet::Lesson(name)
+            if let Some(board) = challenges().find(|board| board.name() == name) =>
+        {
             let text = |part| markup::plain(words, &words.get(&format!("{}-{part}", board.key())));
             html! { <><h1>{ words.get(board.key()) }</h1><p>{ ["goal", "hint", "why"].map(text).join(" ") }</p></> }
         }

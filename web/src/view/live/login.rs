@@ -74,6 +74,7 @@ pub(super) fn dialog(handle: &ModelHandle, words: &Words, login: &Login) -> Html
     let (status, class) = match form {
         SignIn::Open => (String::new(), None),
         SignIn::Checking => (words.get("live-running"), None),
+        SignIn::NoUser => (words.get("live-no-user"), Some("zb-bad")),
         SignIn::WrongToken => (words.get("live-wrong-token"), Some("zb-bad")),
         SignIn::Failed(why) => (why.text(words), Some("zb-bad")),
     };

@@ -171,10 +171,9 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
     let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so);
     let warnings =
         warnings.map(|(_, key)| html! { <p {key} class="quote bad">{ words.get(key) }</p> });
-    let waits = report
-        .waits
-        .iter()
-        .map(|waits| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, waits) }</p> });
+    let waits = report.waits.iter().map(
+        |waits| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, waits) }</p> },
+    );
     let warnings: Vec<Html> = warnings.chain(waits).collect();
     html! {
         <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ words.get(model.role_key(id)) }</small>{ close }</div>{ warnings }<dl class="facts">{ for facts }</dl>{ links(words, report) }</>

@@ -42,9 +42,12 @@ pub(super) fn question(handle: &ModelHandle, words: &Words, live: &Live) -> Html
     let cancel = button(handle, "live-no", "", |handle| {
         live::change(handle, |live| live.planned = None);
     });
-    let answers = locked(handle, words, live).unwrap_or_else(|| {
-        html! { <div class="row">{ button(handle, "live-yes", "danger", live::confirm) }{ cancel }</div> }
-    });
+    let answers = match locked(handle, words, live) {
+        Some(locked) => html! { <>{ locked }<div class="row">{ cancel }</div></> },
+        None => {
+            html! { <div class="row">{ button(handle, "live-yes", "danger", live::confirm) }{ cancel }</div> }
+        }
+    };
     html! {
         <div><Focused key={format!("{subject}-{}", live.login.is_unlocked)}>
             <p class="quote" role="status" data-testid="live-will">{ will }</p>{ answers }
@@ -132,7 +135,7 @@ fn add_form(handle: &ModelHandle, words: &Words, live: &Live) -> Html {
         };
         let add = Operation::add(&id, &address, scheme, !dom::is_checked("live-new-voter"));
         live::change(handle, |live| {
-            live.forget_results();
+            live.forget_successes();
             (live.form_error, live.planned) = (add.as_ref().err().copied(), add.ok());
         });
     });

@@ -5,7 +5,7 @@ use otterkeeper_web_model::live::{Live, Operation, Side, UNKNOWN, filter_paramet
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
-use super::{as_of, button, login, operations};
+use super::{as_of, button, login, on_single_click, operations};
 use crate::live;
 use crate::model_handle::PanelProps;
 use crate::view::widgets::field::Field;
@@ -116,12 +116,9 @@ fn end_button(props: &PanelProps, model: &Model, session: &str) -> Html {
     let label = model
         .words
         .with("live-end-named", &args![session = session.to_owned()]);
-    let (handle, operation) = (
-        props.handle.clone(),
-        Operation::EndSession(session.to_owned()),
-    );
-    let onclick = Callback::from(move |_: MouseEvent| {
-        live::change(&handle, |live| live.plan(operation.clone()));
+    let operation = Operation::EndSession(session.to_owned());
+    let onclick = on_single_click(&props.handle, move |handle| {
+        live::change(handle, |live| live.plan(operation.clone()));
     });
     html! { <div><button class="btn" data-testid={format!("live-end-{session}")} aria-label={label} {onclick}>{ model.words.get("live-end") }</button></div> }
 }

@@ -56,8 +56,18 @@ struct Promises {
 fn Strip(promises: &Promises) -> Html {
     let model = promises.handle.read();
     let words = &model.words;
-    let found = |invariant| Some(&promises.broken.iter().find(|broken| broken.0 == invariant)?.1);
-    let checked = Property::ALL.iter().filter(|property| !property.needs_swarm());
+    let found = |invariant| {
+        Some(
+            &promises
+                .broken
+                .iter()
+                .find(|broken| broken.0 == invariant)?
+                .1,
+        )
+    };
+    let checked = Property::ALL
+        .iter()
+        .filter(|property| !property.needs_swarm());
     let holding = checked.count() - promises.broken.len();
     let summary = html! {
         <button class={classes!("verdict", "summary", promises.broken.is_empty().then_some("all-hold"))} data-testid="promises" aria-expanded={promises.all.to_string()} onclick={promises.handle.on(Ui::TogglePromises)}>
@@ -65,7 +75,11 @@ fn Strip(promises: &Promises) -> Html {
         </button>
     };
     // Broken invariants come first, because a narrow page shows only the first ones.
-    let mut all = Vec::from_iter(Property::ALL.iter().map(|property| (*property, found(*property))));
+    let mut all = Vec::from_iter(
+        Property::ALL
+            .iter()
+            .map(|property| (*property, found(*property))),
+    );
     all.sort_by_key(|(_, broken)| broken.is_none());
     all.retain(|(_, broken)| promises.all || broken.is_some());
     let verdicts = all.into_iter().map(|(invariant, broken)| {

@@ -39,8 +39,8 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
     });
     let links = pairs.filter(|(from, to)| from != to).map(|(from, to)| {
         let (sender, sinks) = (cluster.member(from), layout.are_apart(from, to));
-        let leads =
-            sender.is_some_and(|sender| sender.role == Role::Leader) && cluster.member(to).is_some();
+        let leads = sender.is_some_and(|sender| sender.role == Role::Leader)
+            && cluster.member(to).is_some();
         let is_drawn =
             leads && (!sinks || stranded == Some(from) && !layout.is_obstructed(from, to));
         let link = LinkProps {

@@ -87,8 +87,8 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
             .choices()
             .into_iter()
             .filter(|choice| choice.is_possible && attempt.takes_moves());
-        let own =
-            choices.filter(|choice| node.map_or(choice.client == client, |id| choice.nodes.contains(&id)));
+        let own = choices
+            .filter(|choice| node.map_or(choice.client == client, |id| choice.nodes.contains(&id)));
         own.map(|choice| {
             let link = (choice.nodes.len() > 1).then(|| format!(" {}", choice.target));
             let name = html! { <b>{ words.get(&choice.button.key()) }{ for link }</b> };
@@ -228,7 +228,10 @@ fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
         .filter(is_free)
         .min_by(|a, b| distance(a).total_cmp(&distance(b)));
     let Some(left) = closest else {
-        let lowest = otters.iter().map(|bounds| bounds.bottom()).fold(0.0, f64::max);
+        let lowest = otters
+            .iter()
+            .map(|bounds| bounds.bottom())
+            .fold(0.0, f64::max);
         let height = (window.height() - lowest - 2.0 * GAP).max(LEAST);
         return Some(("below", format!("max-height:{height:.0}px")));
     };

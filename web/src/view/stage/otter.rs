@@ -266,7 +266,9 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         let name = html! { <><tspan class="strong">{ words.with("otter-name", &args![node = otter.id.0]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
         html! { <>{ plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), name) }</> }
     } else if otter.is_detailed {
-        let term = state.map(|state| format!(" \u{b7} {state}")).unwrap_or_default();
+        let term = state
+            .map(|state| format!(" \u{b7} {state}"))
+            .unwrap_or_default();
         html! { <>{ plate("plate", at(0.0, 56.0), at(92.0, 28.0), 14) }{ text("tag-text strong", at(0.0, 56.0), format!("{}{term}", otter.id)) }</> }
     } else {
         html! { <>{ plate("plate", at(0.0, 52.0), at(34.0, 26.0), 13) }{ text("tag-text strong", at(0.0, 52.0), otter.id.to_string()) }</> }

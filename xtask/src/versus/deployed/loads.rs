@@ -50,7 +50,10 @@ const NEAR: Group = Group {
 pub(super) const GROUPS: &[Group] = &[
     Group {
         loads: &[
-            (|_| "writes of 100 B, 1 x 1".into(), |stage| stage.even(&["-c=1"])),
+            (
+                |_| "writes of 100 B, 1 x 1".into(),
+                |stage| stage.even(&["-c=1"]),
+            ),
             (|_| "writes of 100 B, 64 x 16".into(), |stage| stage.peak()),
             (
                 |_| "reads of 100 B, 64 x 16".into(),

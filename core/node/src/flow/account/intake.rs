@@ -77,7 +77,11 @@ impl Intake {
             self.line.leave(id);
             return true;
         }
-        if self.senders.get(&id).is_some_and(|sender| sender.reserved > 0) {
+        if self
+            .senders
+            .get(&id)
+            .is_some_and(|sender| sender.reserved > 0)
+        {
             return true;
         }
         let weight = self.line.weight_of(length);

@@ -157,7 +157,11 @@ impl Unsent {
         own: usize,
         now: impl FnOnce() -> Time,
     ) -> bool {
-        let is_called = self.called > 0 && self.readers.get(&id).is_some_and(|reader| reader.called > 0);
+        let is_called = self.called > 0
+            && self
+                .readers
+                .get(&id)
+                .is_some_and(|reader| reader.called > 0);
         let is_admitted = if is_called || self.limits.allowance.is_none() {
             true
         } else if own >= self.limits.large || bytes < self.limits.large && own > 0 {
@@ -321,7 +325,11 @@ impl Unsent {
             // The grace period shrinks with the square of the excess, because events keep coming.
             let shrink = |time: u128| time * self.allowance as u128 / self.events as u128;
             let grace = Span(shrink(shrink(EVENT_GRACE.0.into())) as u64);
-            let watchers = || self.readers.iter().filter(|(_, reader)| reader.events() > 0);
+            let watchers = || {
+                self.readers
+                    .iter()
+                    .filter(|(_, reader)| reader.events() > 0)
+            };
             let lag = |reader: &Reader| {
                 let taken_at = reader.progress.as_ref().map(|progress| progress.taken_at);
                 let idle = now.since(taken_at.unwrap_or(reader.events_since)) + grace;

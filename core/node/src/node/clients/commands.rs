@@ -233,7 +233,9 @@ impl Commands {
 
     /// The next command to send, if the window has room for it.
     fn next(&self, window: u64) -> Option<&Pending> {
-        let fits = |pending: &&Pending| self.sent_bytes == 0 || self.sent_bytes + pending.weight() <= window;
+        let fits = |pending: &&Pending| {
+            self.sent_bytes == 0 || self.sent_bytes + pending.weight() <= window
+        };
         self.queue.get(self.sent).filter(fits)
     }
 

@@ -129,7 +129,9 @@ impl Clients {
             let Some(conn) = receiver(output).filter(|conn| allowed != Some(*conn)) else {
                 return false;
             };
-            let waits = conns.get(&conn).is_some_and(|client| !client.lease.allows(now));
+            let waits = conns
+                .get(&conn)
+                .is_some_and(|client| !client.lease.allows(now));
             allowed = (!waits).then_some(conn);
             waits
         });
@@ -218,7 +220,10 @@ impl Clients {
 
     /// The number of replies and events that wait for a lease.
     pub(in crate::node) fn held_outputs(&self) -> usize {
-        self.conns.values().map(|client| client.lease.held.len()).sum()
+        self.conns
+            .values()
+            .map(|client| client.lease.held.len())
+            .sum()
     }
 
     pub(in crate::node) const fn held_events(&self) -> &BTreeMap<ConnId, usize> {

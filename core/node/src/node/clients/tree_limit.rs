@@ -256,7 +256,9 @@ fn acl_len(acl: &[Acl]) -> usize {
     if is_open(acl) {
         return 0;
     }
-    acl.iter().map(|entry| entry.scheme.len() + entry.id.len()).sum()
+    acl.iter()
+        .map(|entry| entry.scheme.len() + entry.id.len())
+        .sum()
 }
 
 #[cfg(test)]

@@ -275,7 +275,10 @@ impl Clients {
         error: Failure,
         replica: &mut Replica,
     ) {
-        let session = self.conns.get(&conn).and_then(|client| client.state.session());
+        let session = self
+            .conns
+            .get(&conn)
+            .and_then(|client| client.state.session());
         let earlier = |(session, number)| replica.machine.sessions.earlier_result(session, number);
         let result = session.zip(once).and_then(earlier);
         let result = result.map_or(Err(error), |earlier| Ok(earlier?));

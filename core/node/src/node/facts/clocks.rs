@@ -42,7 +42,9 @@ impl Clocks {
         peers: &[PeerReport],
         replica: &mut Replica,
     ) -> Vec<WrongClock> {
-        let known = peers.iter().filter_map(|peer| Some((peer.id, peer.clock_ahead?)));
+        let known = peers
+            .iter()
+            .filter_map(|peer| Some((peer.id, peer.clock_ahead?)));
         let clocks = Vec::from_iter(known.chain([(replica.config.id, 0)]));
         let (off, is_outvoted) = disagreeing(&clocks);
         let streak = |id| {

@@ -43,7 +43,9 @@ impl Facts {
             if id == replica.config.id {
                 self.verdicts.is_disk_nearly_full
             } else {
-                self.peers.iter().any(|peer| peer.id == id && peer.lacks_room)
+                self.peers
+                    .iter()
+                    .any(|peer| peer.id == id && peer.lacks_room)
             }
         };
         let lacking = voters().filter(|id| is_disk_nearly_full(*id)).count();

@@ -25,7 +25,9 @@ impl Facts {
     /// A voter that is down still counts, because it must load the whole tree when it returns.
     pub(super) fn tree_limit(&self, replica: &Replica) -> Option<TreeLimit> {
         let shares = || {
-            let peers = self.voters(replica).map(|peer| (peer.memory_share, peer.id));
+            let peers = self
+                .voters(replica)
+                .map(|peer| (peer.memory_share, peer.id));
             peers.chain([(self.memory_share, replica.config.id)])
         };
         let (bytes, member) = shares()

@@ -46,7 +46,9 @@ impl Round {
 
     /// One slice at a time leaves room for clients, unless they create znodes faster than that.
     fn waits_for_entry(&self, replica: &Replica) -> bool {
-        self.proposed.is_some_and(|index| replica.applied.index < index) && !self.is_outrun(replica)
+        self.proposed
+            .is_some_and(|index| replica.applied.index < index)
+            && !self.is_outrun(replica)
     }
 }
 
@@ -96,7 +98,11 @@ impl Cleaning {
     pub(in crate::node) fn step(&mut self, replica: &mut Replica) {
         while replica.now >= self.deadline(replica) {
             self.clean_slice(replica);
-            if !self.round.as_ref().is_some_and(|round| round.is_outrun(replica)) {
+            if !self
+                .round
+                .as_ref()
+                .is_some_and(|round| round.is_outrun(replica))
+            {
                 break;
             }
         }

@@ -45,7 +45,10 @@ impl Members {
     /// Notes an operator's request that has just been applied.
     pub(in crate::node) fn note_request(&mut self, change: &Change, replica: &Replica) {
         let (members, entry) = (replica.machine.members(), replica.applied);
-        if members.pending().is_some_and(|pending| pending.at == entry.index) {
+        if members
+            .pending()
+            .is_some_and(|pending| pending.at == entry.index)
+        {
             let promotes =
                 |next: &Configuration| next.voters().any(|id| !votes_in(members.settled(), id));
             self.requested = members
@@ -73,7 +76,10 @@ impl Members {
         let left = present.changed(&request.change).ok()?;
         let only_removes = left.voters().count() < present.voters().count()
             && left.voters().all(|id| votes_in(present, id))
-            && left.members().iter().all(|member| present.has_replica(member));
+            && left
+                .members()
+                .iter()
+                .all(|member| present.has_replica(member));
         let step = present.towards(&left).filter(|_| only_removes)?;
         // Another step may have changed the voters since the check.
         let is_checked = !request.promotes && left.voters().eq(request.checked.voters());

@@ -16,7 +16,8 @@ const UNPULLED_LIMIT: Span = Span::from_ms(10_000);
 impl Snapshots {
     /// The snapshot for peers to pull. A server freezes one if the log continues from none.
     fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
-        let is_outdated = |frozen: &Frozen| frozen.meta.last.index.next() < replica.raft.first_index();
+        let is_outdated =
+            |frozen: &Frozen| frozen.meta.last.index.next() < replica.raft.first_index();
         if self.newest.as_ref().is_none_or(is_outdated) && replica.config.lean {
             let mut shared = None;
             if !self.has_room_for_two_copies(replica) {
@@ -87,8 +88,11 @@ impl Snapshots {
 
     fn retire_offered(&mut self) {
         let held = [self.newest.take(), self.previous.take()];
-        self.retired
-            .extend(held.into_iter().flatten().map(|frozen| frozen.machine.retire()));
+        self.retired.extend(
+            held.into_iter()
+                .flatten()
+                .map(|frozen| frozen.machine.retire()),
+        );
     }
 
     /// A peer asks for a part of a snapshot that it was offered.
@@ -146,7 +150,9 @@ impl Snapshots {
         let base = raft.first_index().prev();
         let total = self.bytes + raft.log_bytes_after(covered.max(base));
         let copied = if peer.matched < base {
-            self.sending.get(&id).map_or(0, |transfer| transfer.copied.min(total))
+            self.sending
+                .get(&id)
+                .map_or(0, |transfer| transfer.copied.min(total))
         } else {
             total.saturating_sub(raft.log_bytes_after(peer.matched))
         };

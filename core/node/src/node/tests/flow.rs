@@ -539,7 +539,8 @@ fn a_list_is_left_to_the_driver_once_that_is_cheaper_than_a_copy() {
         let list = NodeInput::client(conn, 1, read(ReadKind::Children, "/a", true));
         alone.handle([list]);
         let deferred = alone.node_mut().take_deferred(conn);
-        let listed = deferred.map(|reply| (reply.is_long(), reply.listing().unwrap().names().count()));
+        let listed =
+            deferred.map(|reply| (reply.is_long(), reply.listing().unwrap().names().count()));
         assert_eq!(listed, (count == 64).then_some((false, 64)));
     }
     alone.events();

@@ -49,9 +49,15 @@ fn every_difference_after_a_lost_part_is_reported() {
             };
             let order = |path: &String| (path::depth(path), path.clone());
             let trees = [view.machine().tree(), salvage.machine.tree()];
-            for path in trees.iter().flat_map(|tree| tree.iter()).map(|znode| znode.to_path()) {
+            for path in trees
+                .iter()
+                .flat_map(|tree| tree.iter())
+                .map(|znode| znode.to_path())
+            {
                 let is_lost = after.as_ref().is_none_or(|last| order(last) < order(&path))
-                    && before.as_ref().is_none_or(|next| order(&path) < order(next));
+                    && before
+                        .as_ref()
+                        .is_none_or(|next| order(&path) < order(next));
                 if is_lost || salvage.losses.doubtful.contains(&path) {
                     reported += 1;
                     continue;
@@ -82,7 +88,10 @@ fn a_recreated_parent_is_closed_although_all_survivors_are_open() {
         let tree = salvage.machine.tree();
         for path in salvage.losses.placeholders.iter().cloned() {
             let acl = tree.acl(tree.get(&path).unwrap().open().0.acl).unwrap();
-            assert!(acl.iter().all(|entry| entry.id.starts_with("lost-acl")), "{path}");
+            assert!(
+                acl.iter().all(|entry| entry.id.starts_with("lost-acl")),
+                "{path}"
+            );
             recreated.insert(path);
         }
     }

@@ -70,7 +70,11 @@ impl Raft {
     /// For how long this leader relies on a peer's last promise.
     pub(in crate::raft) fn lease_from(&self, peer: &Progress) -> Span {
         let own = self.config.election_min;
-        let length = match self.peer_promises.iter().find(|promise| promise.peer == peer.id) {
+        let length = match self
+            .peer_promises
+            .iter()
+            .find(|promise| promise.peer == peer.id)
+        {
             _ if self.config.has_planted_bug(Flaw::PromisesAssumedEqual) => own,
             Some(promise) if peer.promised < promise.since => Span(0),
             Some(promise) => promise.length.min(own),

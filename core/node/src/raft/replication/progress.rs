@@ -238,8 +238,9 @@ impl Progress {
     /// Whether the peer is a voter, or a learner whose lag is bounded even if its disk is slow.
     pub(in crate::raft) fn keeps_pace(&self, now: Time) -> bool {
         let is_copying = matches!(self.stream, Stream::Snapshot { .. });
-        self.learner
-            .is_none_or(|learner| learner.steady >= 2 && now.since(learner.begun) <= SLOW_ROUND && !is_copying)
+        self.learner.is_none_or(|learner| {
+            learner.steady >= 2 && now.since(learner.begun) <= SLOW_ROUND && !is_copying
+        })
     }
 
     /// Begins the next round of a learner that has reached the goal of this one. The leader's log ends at

@@ -99,7 +99,8 @@ impl Machine {
         let (mut found, mut bytes, mut seen) = (Vec::new(), 0, 0);
         for _ in 0..many {
             let cost = |path: &str| path.len() + BESIDE_PATH;
-            let fits = |owned: &&Owned| found.is_empty() || bytes + cost(owned.path()) <= limit_bytes;
+            let fits =
+                |owned: &&Owned| found.is_empty() || bytes + cost(owned.path()) <= limit_bytes;
             let Some(owned) = expirables.next_if(fits) else {
                 break;
             };

@@ -101,7 +101,10 @@ impl Machine {
         if change.path != SESSIONS || !self.can_import_sessions() {
             return false;
         }
-        let data = change.znode.as_ref().and_then(|znode| znode.data.as_deref());
+        let data = change
+            .znode
+            .as_ref()
+            .and_then(|znode| znode.data.as_deref());
         let (mut rest, mut sessions) = (data.unwrap_or_default(), Vec::new());
         while let Some((id, after)) = rest.split_first_chunk()
             && let Some((timeout_ms, after)) = after.split_first_chunk()

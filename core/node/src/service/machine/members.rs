@@ -83,7 +83,8 @@ impl Members {
     /// The members once the pending change is complete.
     #[must_use]
     pub fn wanted(&self) -> &Configuration {
-        self.pending().map_or(&self.settled, |pending| &pending.target)
+        self.pending()
+            .map_or(&self.settled, |pending| &pending.target)
     }
 
     /// Whether the unfinished change is the one that an operator asked for with this origin.

@@ -198,7 +198,13 @@ impl Block {
     }
 
     pub(super) fn path(&self, slot: usize) -> &str {
-        let all = || Box::new((0..self.len()).map(|slot| self.entry(slot).path()).collect());
+        let all = || {
+            Box::new(
+                (0..self.len())
+                    .map(|slot| self.entry(slot).path())
+                    .collect(),
+            )
+        };
         &self.paths.0.get_or_init(all)[slot]
     }
 
@@ -367,7 +373,10 @@ impl Block {
     /// Replaces a range of the bytes, and moves the entries from slot `next` on.
     #[inline]
     fn splice(&mut self, next: usize, range: Range<usize>, pieces: &[&[u8]]) {
-        let (added, used) = (pieces.iter().map(|piece| piece.len()).sum::<usize>(), self.used());
+        let (added, used) = (
+            pieces.iter().map(|piece| piece.len()).sum::<usize>(),
+            self.used(),
+        );
         let size = used - range.len() + added;
         match Arc::get_mut(&mut self.bytes) {
             Some(bytes) if size <= bytes.len() => {

@@ -59,7 +59,10 @@ fn write(tree: &mut Tree, model: &mut Model, rng: &mut Rng, path: String, delete
         ..Facts::default()
     };
     if rng.below(100) < delete_percent {
-        assert_eq!(tree.take(&path).map(|taken| taken.record), model.remove(&key));
+        assert_eq!(
+            tree.take(&path).map(|taken| taken.record),
+            model.remove(&key)
+        );
     } else if rng.chance(300)
         && let Some((place, znode)) = tree.find(&path)
     {
@@ -82,7 +85,10 @@ fn check(tree: &Tree, model: &Model) {
     assert_eq!(tree.count(), model.len() as u64);
     assert_eq!(
         tree.record_bytes,
-        model.values().map(|record| record.0.len() as u64).sum::<u64>()
+        model
+            .values()
+            .map(|record| record.0.len() as u64)
+            .sum::<u64>()
     );
     assert!(tree.is_digest_right());
     assert!(tree.znodes.blocks.iter().all(|block| block.len() > 0));
@@ -115,7 +121,11 @@ fn check(tree: &Tree, model: &Model) {
         let children = below()
             .map(Record::path)
             .filter(|child| path::parent(child) == root);
-        assert!(tree.children(root).map(|child| child.to_path()).eq(children));
+        assert!(
+            tree.children(root)
+                .map(|child| child.to_path())
+                .eq(children)
+        );
     }
 }
 

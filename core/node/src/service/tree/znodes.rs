@@ -74,7 +74,12 @@ impl Znodes {
             black_box((bytes.first().copied(), bytes.last().copied()));
         }
         for bytes in needed {
-            black_box(bytes.iter().step_by(CACHE_LINE).fold(0, |all, byte| all ^ byte));
+            black_box(
+                bytes
+                    .iter()
+                    .step_by(CACHE_LINE)
+                    .fold(0, |all, byte| all ^ byte),
+            );
         }
     }
 
@@ -97,7 +102,12 @@ impl Znodes {
         guessed: Option<map::Position>,
         key: Key<'_>,
     ) -> Option<(map::Position, &Block)> {
-        let spanning = |place| Some((place, self.blocks.at(place).filter(|block| block.spans(key))?));
+        let spanning = |place| {
+            Some((
+                place,
+                self.blocks.at(place).filter(|block| block.spans(key))?,
+            ))
+        };
         guessed
             .and_then(spanning)
             .or_else(|| spanning(self.recent))
@@ -126,7 +136,8 @@ impl Znodes {
     pub(super) fn insert(&mut self, record: Record<&[u8]>, data_len: usize) {
         let key = record.key();
         let guess = self.guesses.of(hash::of_bytes(key.rest));
-        let Some((place, block)) = self.block_near(guess.and_then(|guess| guess.place()), key) else {
+        let Some((place, block)) = self.block_near(guess.and_then(|guess| guess.place()), key)
+        else {
             // This base leaves room for siblings with smaller names.
             return self.start_block(
                 Key {
@@ -183,7 +194,9 @@ impl Znodes {
         };
         let previous = || self.blocks.last(block.key(), Ordering::is_lt);
         // A block that is emptied from the front, as a queue is, will soon be gone anyway.
-        if block.len() == 0 || slot > 0 && previous().is_some_and(|(_, before)| before.can_absorb(block)) {
+        if block.len() == 0
+            || slot > 0 && previous().is_some_and(|(_, before)| before.can_absorb(block))
+        {
             let block = block.clone();
             self.blocks.remove(block.key());
             self.len -= block.len();

@@ -237,7 +237,8 @@ impl Salvage {
     fn is_doubtful(&self, path: &str, kind: Use) -> bool {
         let tree = &self.machine.tree;
         let lacks_children = || {
-            tree.get(path).is_some_and(|znode| znode.stat().num_children > 0)
+            tree.get(path)
+                .is_some_and(|znode| znode.stat().num_children > 0)
                 && tree.children(path).next().is_none()
         };
         self.is_unknown(path)

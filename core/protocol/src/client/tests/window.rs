@@ -43,7 +43,9 @@ fn calls_that_wait_behind_a_close_get_an_outcome() {
     bench.answer(close, 11, Ok(Response::Closed));
     let events = bench.events().into_iter();
     assert_eq!(
-        events.filter(|event| matches!(event, Event::Done { .. })).count(),
+        events
+            .filter(|event| matches!(event, Event::Done { .. }))
+            .count(),
         40
     );
 }

@@ -120,7 +120,9 @@ impl Dispatcher {
         let name = worker.entry.clone().unwrap_or_default();
         let token = match claim {
             Ok(Response::Data { data, stat })
-                if self.session.is_none_or(|session| session == stat.ephemeral_owner)
+                if self
+                    .session
+                    .is_none_or(|session| session == stat.ephemeral_owner)
                     && data.as_ref() == Some(&worker.label) =>
             {
                 worker.claim_version = stat.version;

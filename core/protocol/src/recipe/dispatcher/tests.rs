@@ -250,7 +250,8 @@ fn entries_keep_their_order_when_the_counter_wraps() {
                 world.release(A, 9, Verdict::GiveBack);
                 world.events(A);
             }
-            let mut names = Vec::from_iter((0..300).map(|offset| entry(first.wrapping_add(offset))));
+            let mut names =
+                Vec::from_iter((0..300).map(|offset| entry(first.wrapping_add(offset))));
             names.iter().for_each(|name| world.put(name, "job"));
             names.insert(0, format!("entry-007-{:010}", first.wrapping_add(300)));
             world.put(&names[0], "urgent");

@@ -111,7 +111,10 @@ impl Workers {
     /// The first workers with this need.
     pub(super) fn needing(&mut self, need: Need, limit: usize) -> Vec<u64> {
         while let Some(id) = self.changed.pop() {
-            let wanted = self.get(id).and_then(Worker::need).map(|need| need as usize);
+            let wanted = self
+                .get(id)
+                .and_then(Worker::need)
+                .map(|need| need as usize);
             for (index, ids) in self.needy.iter_mut().enumerate() {
                 match (ids.binary_search(&id), wanted == Some(index)) {
                     (Ok(position), false) => drop(ids.remove(position)),

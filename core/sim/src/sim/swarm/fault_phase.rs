@@ -177,7 +177,11 @@ impl<'a> FaultPhase<'a> {
         let windows = |config: &NodeConfig| {
             (
                 config.inflight_messages,
-                [config.inflight_bytes, config.append_bytes, config.uncommitted_bytes],
+                [
+                    config.inflight_bytes,
+                    config.append_bytes,
+                    config.uncommitted_bytes,
+                ],
             )
         };
         let is_wide = windows(config) == windows(&usual);
@@ -371,7 +375,8 @@ fn is_settled(sim: &Sim) -> bool {
     let mut members = leader.configuration().members().iter();
     leader.machine().members().pending().is_none()
         && leader.machine().members().settled() == leader.configuration()
-        && members.all(|member| sim.is_counted_on(member.id) && sim.node(member.id).is_some_and(is_ready))
+        && members
+            .all(|member| sim.is_counted_on(member.id) && sim.node(member.id).is_some_and(is_ready))
 }
 
 /// Whether the cluster is settled, and has exactly these voters.

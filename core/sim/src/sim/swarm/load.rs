@@ -281,7 +281,8 @@ impl Load {
             return;
         };
         let (id, term, config) = (host.id, view.term(), view.settings());
-        let new = (host.checked.0 + 1..=view.last().index.0).filter_map(|index| view.entry(Index(index)));
+        let new =
+            (host.checked.0 + 1..=view.last().index.0).filter_map(|index| view.entry(Index(index)));
         let entry = new.map(|entry| entry.encoded_bytes()).max().unwrap_or(0);
         host.checked = view.last().index;
         // The log grows to the size of the snapshot, and is kept for a while longer for a follower that catches up.

@@ -297,7 +297,10 @@ impl Run {
         })?;
         let machine = self.sim.leader_view().ok_or(Over)?.machine();
         let sessions = self.sim.clients().map(|client| client.session);
-        let Some(path) = sessions.flat_map(|session| machine.tree().ephemerals(session)).min() else {
+        let Some(path) = sessions
+            .flat_map(|session| machine.tree().ephemerals(session))
+            .min()
+        else {
             return Ok(());
         };
         let text = format!("{path} belongs to a recipe that has ended");
@@ -431,7 +434,9 @@ impl Phase for Run {
             CallEnd::Returned { reply, .. } => reply.result == Err(Error::ThrottledOp),
             _ => false,
         };
-        let mut calls = APPLICATIONS.into_iter().flat_map(|client| self.sim.history(client));
+        let mut calls = APPLICATIONS
+            .into_iter()
+            .flat_map(|client| self.sim.history(client));
         if let Some(call) = calls.find(|call| call.end.as_ref().is_some_and(is_throttled)) {
             self.throttled = Some(call.request.clone());
         }

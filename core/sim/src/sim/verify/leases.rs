@@ -77,8 +77,15 @@ impl Leases {
                     },
                 ..
             } => {
-                if let Some(report) = self.report.as_ref().filter(|report| report.number == *number) {
-                    let renewed = report.sessions.iter().filter(|session| !refused.contains(session));
+                if let Some(report) = self
+                    .report
+                    .as_ref()
+                    .filter(|report| report.number == *number)
+                {
+                    let renewed = report
+                        .sessions
+                        .iter()
+                        .filter(|session| !refused.contains(session));
                     self.confirmed.extend(renewed);
                 }
             }
@@ -97,7 +104,8 @@ impl Leases {
             return Ok(());
         }
         let leads = view.role() == Role::Leader;
-        self.reign.take_if(|reign| !leads || reign.term != view.term());
+        self.reign
+            .take_if(|reign| !leads || reign.term != view.term());
         self.marks.add(now, view);
         if leads {
             let reign = self.reign.get_or_insert_with(|| Reign::new(now, view));
@@ -111,7 +119,11 @@ impl Leases {
                 NodeOutput::Send {
                     message: PeerMessage::Renew { number, sessions },
                     ..
-                } if self.report.as_ref().is_none_or(|report| report.number != *number) => {
+                } if self
+                    .report
+                    .as_ref()
+                    .is_none_or(|report| report.number != *number) =>
+                {
                     self.report = Some(Report {
                         number: *number,
                         sessions: sessions.clone(),

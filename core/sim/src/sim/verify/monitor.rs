@@ -152,8 +152,14 @@ impl Sim {
     /// A member has applied the expiry of a session, so its locks may go to others.
     pub(crate) fn judge_expiry(&mut self, id: NodeId, session: SessionId) {
         let is_covered = |timeout: Span| self.monitor.jumped_at + timeout.times(2) < self.now;
-        let ours = self.clients.values().filter_map(|client| client.belief(session));
-        let others = self.contenders.iter().filter_map(|contender| contender.belief(session));
+        let ours = self
+            .clients
+            .values()
+            .filter_map(|client| client.belief(session));
+        let others = self
+            .contenders
+            .iter()
+            .filter_map(|contender| contender.belief(session));
         if let Some((client, _)) = ours.chain(others).find(|(_, timeout)| is_covered(*timeout)) {
             let text = format!(
                 "session {session} expired at member {id} while client {} was running and connected",

@@ -375,7 +375,9 @@ impl Sim {
 
     /// The position of the contender with this number, if there is one.
     pub(crate) fn contender(&self, id: ClientId) -> Option<usize> {
-        self.contenders.iter().position(|contender| contender.id == id)
+        self.contenders
+            .iter()
+            .position(|contender| contender.id == id)
     }
 
     /// Gives a contender a message, or wakes it without one.

@@ -147,7 +147,9 @@ impl WorkerPool {
             if verdict != internal::Verdict::GiveBack {
                 self.settled.insert(job.value);
             }
-            self.dispatch(place, |dispatcher, out| dispatcher.release(id, verdict, out))?;
+            self.dispatch(place, |dispatcher, out| {
+                dispatcher.release(id, verdict, out)
+            })?;
         }
         let mut holders = mem::take(&mut self.holders).into_keys();
         holders.try_for_each(|place| self.contend(place, Lock::release))
@@ -191,8 +193,9 @@ impl WorkerPool {
         for place in 0..self.suppliers.len() {
             let numbers = self.last_value..self.last_value + count;
             self.last_value = numbers.end;
-            let values =
-                Vec::from_iter(numbers.map(|number| Bytes::from(format!("{}-{number:06}", self.id))));
+            let values = Vec::from_iter(
+                numbers.map(|number| Bytes::from(format!("{}-{number:06}", self.id))),
+            );
             self.suppliers[place].unanswered.extend(values.clone());
             let values = values.into_iter().map(|value| (100, value));
             self.produce(place, |producer, out| producer.put_all(values, out));
@@ -201,7 +204,9 @@ impl WorkerPool {
     }
 
     pub(crate) fn is_putting(&self) -> bool {
-        self.suppliers.iter().any(|supplier| !supplier.unanswered.is_empty())
+        self.suppliers
+            .iter()
+            .any(|supplier| !supplier.unanswered.is_empty())
     }
 
     fn route(&mut self, event: &Event) -> Verdict {
@@ -219,7 +224,9 @@ impl WorkerPool {
 
     fn tell(&mut self, who: Who, event: &Event) -> Verdict {
         match who {
-            Who::Dispatcher(place) => self.dispatch(place, |dispatcher, out| dispatcher.handle(event, out)),
+            Who::Dispatcher(place) => {
+                self.dispatch(place, |dispatcher, out| dispatcher.handle(event, out))
+            }
             Who::Contender(place) => self.contend(place, |lock, out| lock.handle(event, out)),
             Who::Producer(place) => {
                 self.produce(place, |producer, out| producer.handle(event, out));

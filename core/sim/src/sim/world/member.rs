@@ -180,7 +180,9 @@ impl Sim {
     pub(crate) fn boot(&mut self, id: NodeId) {
         let mut config = self.config.node.clone();
         config.id = id;
-        config.replica = self.member(id).map_or(ReplicaId(0), |member| member.replica);
+        config.replica = self
+            .member(id)
+            .map_or(ReplicaId(0), |member| member.replica);
         config.members = self.first_members(id);
         config.planted = self.config.planted;
         self.boot_with(config);
@@ -442,7 +444,10 @@ impl Sim {
         let Some(member) = self.members.get_mut(place_of(id)) else {
             return;
         };
-        let took = member.disk.oldest().map_or(Span(0), |oldest| now.since(oldest));
+        let took = member
+            .disk
+            .oldest()
+            .map_or(Span(0), |oldest| now.since(oldest));
         if self.config.node.disk_stall_limit < took.times(3) {
             member.observed.slow_at = Some(now);
         }
@@ -579,7 +584,10 @@ impl Sim {
             return;
         };
         let Some(node) = &mut member.node else { return };
-        if inputs.iter().any(|input| matches!(input, NodeInput::Written(_))) {
+        if inputs
+            .iter()
+            .any(|input| matches!(input, NodeInput::Written(_)))
+        {
             member.observed.outrun_at = None;
         }
         inputs.splice(..0, member.notices.drain(..));

@@ -165,7 +165,9 @@ impl Net {
     }
 
     fn deliver_at(&mut self, arrives: Time, end: End) {
-        let flights = self.flights().filter(|packet| packet.from == end || packet.to == end);
+        let flights = self
+            .flights()
+            .filter(|packet| packet.from == end || packet.to == end);
         for id in Vec::from_iter(flights.map(|packet| packet.id)) {
             if let Some(mut flight) = self.take(id) {
                 flight.arrives = arrives;

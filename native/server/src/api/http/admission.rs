@@ -85,8 +85,8 @@ async fn receive(body: Body, limit: usize) -> Result<Option<Body>, Refusal> {
             bytes.shrink_to_fit();
             return Ok(Some(bytes.into()));
         };
-        let piece =
-            piece.map_err(|error| Refusal::bad_request(format!("the body cannot be read: {error}")))?;
+        let piece = piece
+            .map_err(|error| Refusal::bad_request(format!("the body cannot be read: {error}")))?;
         let needed = bytes.len() + piece.len();
         if needed > length {
             return Ok(None);

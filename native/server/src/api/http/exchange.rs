@@ -298,8 +298,9 @@ pub(super) fn admit(access: Access, is_exempt: bool) -> Result<(), Refusal> {
         let place =
             node.map(|node| limits.admit(node, arrival.address, arrival.proof.subject.clone()));
         let place = place.transpose()?;
-        exchange
-            .update(|state| (state.access, state.place, state.is_exempt) = (Some(access), place, is_exempt));
+        exchange.update(|state| {
+            (state.access, state.place, state.is_exempt) = (Some(access), place, is_exempt)
+        });
         if !keeps_ticket(access) {
             exchange.state.borrow_mut().ticket = None;
         }
@@ -350,7 +351,8 @@ pub(super) fn poll_body<T>(
     };
     let account = exchange.account.get();
     let account = account.filter(|_| exchange.update(|state| state.place.is_some()));
-    let may_receive = received == length || account.is_none_or(|account| account.may_receive(length));
+    let may_receive =
+        received == length || account.is_none_or(|account| account.may_receive(length));
     let piece = if may_receive { poll() } else { Poll::Pending };
     exchange.update(|request| {
         request.input.has_progressed |= piece.is_ready();

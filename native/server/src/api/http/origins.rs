@@ -16,7 +16,9 @@ pub(super) fn restrict(router: Router, origins: &[String]) -> Router {
         return router;
     }
     let cors = CorsLayer::new()
-        .allow_origin(AllowOrigin::list(origins.iter().flat_map(|origin| origin.parse())))
+        .allow_origin(AllowOrigin::list(
+            origins.iter().flat_map(|origin| origin.parse()),
+        ))
         .allow_methods([Method::GET, Method::PUT, Method::POST, Method::DELETE])
         .allow_headers([
             header::AUTHORIZATION,

@@ -26,9 +26,12 @@ pub(crate) struct Options {
 impl Options {
     pub(crate) fn new(query: &str, takes_token: bool) -> Self {
         let has = |name| {
-            query
-                .split('&')
-                .any(|parameter| matches!(parameter.strip_prefix(name), Some("" | "=" | "=1" | "=true")))
+            query.split('&').any(|parameter| {
+                matches!(
+                    parameter.strip_prefix(name),
+                    Some("" | "=" | "=1" | "=true")
+                )
+            })
         };
         Self {
             causes: has("causes"),

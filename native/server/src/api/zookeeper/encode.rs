@@ -257,9 +257,11 @@ fn body(out: &mut Vec<u8>, op: i32, response: &Response) {
                 out.text(&id.scheme);
                 match id.id.parse::<core::net::Ipv6Addr>() {
                     // Java never abbreviates zeros.
-                    Ok(ip) if id.scheme == "ip" => {
-                        out.text(&ip.segments().map(|segment| format!("{segment:x}")).join(":"))
-                    }
+                    Ok(ip) if id.scheme == "ip" => out.text(
+                        &ip.segments()
+                            .map(|segment| format!("{segment:x}"))
+                            .join(":"),
+                    ),
                     _ => out.text(&id.id),
                 }
             }

@@ -58,7 +58,9 @@ impl Listing {
                 }
             }
             Source::Watches(watches, connections) => {
-                let watched = connections.iter().filter_map(|connection| watched(&watches, connection));
+                let watched = connections
+                    .iter()
+                    .filter_map(|connection| watched(&watches, connection));
                 facts.watched = watched.collect();
             }
         }

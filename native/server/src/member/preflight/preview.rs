@@ -158,7 +158,10 @@ fn data(
             }
         }
         // A transaction that is only logged may still be dropped.
-        preview.zxid = survey.state.zxid.min(before.map_or(u64::MAX, |before| before.zxid));
+        preview.zxid = survey
+            .state
+            .zxid
+            .min(before.map_or(u64::MAX, |before| before.zxid));
         (preview.config_acl, preview.has_hard_quotas) = (survey.config_acl, survey.has_hard_quotas);
         if server.members.len() > 1 {
             preview.details.push(

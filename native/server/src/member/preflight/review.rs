@@ -260,9 +260,11 @@ impl Review {
 
     /// Fails unless the operator has accepted every loss.
     fn accept(&self, losses: Vec<Loss>) -> anyhow::Result<Vec<String>> {
-        let (accepted, refused): (Vec<_>, Vec<_>) = losses
-            .into_iter()
-            .partition(|loss| self.accept_loss.iter().any(|accepted| accepted == loss.setting));
+        let (accepted, refused): (Vec<_>, Vec<_>) = losses.into_iter().partition(|loss| {
+            self.accept_loss
+                .iter()
+                .any(|accepted| accepted == loss.setting)
+        });
         let line = |loss: &Loss| format!("--{}: {}", loss.setting, loss.text);
         if refused.is_empty() {
             return Ok(accepted

@@ -171,7 +171,9 @@ mod tests {
         snapshot::write(&machine, &mut bytes).unwrap();
         let has = |owner: u64| {
             let path = format!("/{owner:x}");
-            bytes.windows(path.len()).any(|window| window == path.as_bytes())
+            bytes
+                .windows(path.len())
+                .any(|window| window == path.as_bytes())
         };
         assert!(MARKS.into_iter().all(has));
         assert!(!has(LIKE_A_TTL) && !has(session(255)));

@@ -30,7 +30,9 @@ fn write_frames(records: &mut impl Write, bytes: &[u8], left: &mut usize) -> io:
     let mut rest = bytes;
     while !rest.is_empty() {
         if *left == 0 {
-            let length = rest.first_chunk().map_or(0, |header| u32::from_be_bytes(*header));
+            let length = rest
+                .first_chunk()
+                .map_or(0, |header| u32::from_be_bytes(*header));
             *left = length.saturating_add(4) as usize;
         }
         let taken = records.write(&rest[..rest.len().min(*left)])?;

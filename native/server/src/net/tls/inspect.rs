@@ -54,12 +54,14 @@ pub(super) fn flaw(pem: &[u8], file: &Path) -> Option<String> {
 /// Java.
 pub(super) fn is_pinned(own: &CertificateDer<'_>, store: &[CertificateDer<'_>]) -> bool {
     store.contains(own)
-        && X509Certificate::from_der(own).is_ok_and(|(_, certificate)| certificate.validity().is_valid())
+        && X509Certificate::from_der(own)
+            .is_ok_and(|(_, certificate)| certificate.validity().is_valid())
 }
 
 pub(super) fn allows_clients(der: &[u8]) -> bool {
     X509Certificate::from_der(der).is_ok_and(|(_, certificate)| {
-        certificate.extended_key_usage()
+        certificate
+            .extended_key_usage()
             .is_ok_and(|usage| usage.is_none_or(|usage| usage.value.client_auth))
     })
 }

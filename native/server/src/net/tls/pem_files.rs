@@ -146,10 +146,10 @@ impl Each<Pem> {
     pub(super) fn flaw(&self) -> Option<String> {
         let stores = self.authorities.iter().chain(&self.member_authorities);
         let own = inspect::flaw(&self.certificate.text, &self.certificate.path);
-        let all = Vec::from_iter(
-            own.into_iter()
-                .chain(stores.flat_map(|store| inspect::unusable_entries(&store.text, &store.path))),
-        );
+        let all =
+            Vec::from_iter(own.into_iter().chain(
+                stores.flat_map(|store| inspect::unusable_entries(&store.text, &store.path)),
+            ));
         (!all.is_empty()).then(|| all.join("; "))
     }
 }

@@ -90,7 +90,11 @@ fn pkcs12(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, String> {
     let entries = store.entries().filter_map(|(_, entry)| match entry {
         KeyStoreEntry::PrivateKeyChain(own) => Some(Entry::Key {
             key: own.key().as_der().to_vec(),
-            chain: own.certs().iter().map(|certificate| certificate.as_der().to_vec()).collect(),
+            chain: own
+                .certs()
+                .iter()
+                .map(|certificate| certificate.as_der().to_vec())
+                .collect(),
         }),
         KeyStoreEntry::Certificate(trusted) => Some(Entry::Trusted(trusted.as_der().to_vec())),
         KeyStoreEntry::Secret(_) => None,
@@ -124,7 +128,10 @@ fn jks(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, String> {
         let own = store.get_private_key_entry(alias, &latin1);
         let own =
             own.map_err(|_| format!("the key {alias:?} must have the same password as the store"))?;
-        let chain = own.certificate_chain.into_iter().map(|certificate| certificate.content);
+        let chain = own
+            .certificate_chain
+            .into_iter()
+            .map(|certificate| certificate.content);
         Ok(Entry::Key {
             key: own.private_key,
             chain: chain.collect(),

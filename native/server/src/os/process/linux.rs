@@ -21,7 +21,8 @@ const DEFAULT_EPHEMERAL_PORTS: RangeInclusive<u16> = 32768..=60999;
 pub(super) fn matching(is_wanted: fn(&[String]) -> bool) -> (Vec<ServerProcess>, Vec<Hidden>) {
     let tables = [tcp(), tcp6()].into_iter().flatten().flatten();
     let listening = tables.filter(|socket| socket.state == TcpState::Listen);
-    let listening = BTreeMap::from_iter(listening.map(|socket| (socket.inode, socket.local_address)));
+    let listening =
+        BTreeMap::from_iter(listening.map(|socket| (socket.inode, socket.local_address)));
     let (mut visible, mut hidden) = (Vec::new(), Vec::new());
     for process in all_processes().into_iter().flatten().flatten() {
         let arguments = arguments(process.pid);
@@ -75,7 +76,9 @@ fn read(
         pid: process.pid,
         owner,
         arguments: arguments.to_vec(),
-        variables: variables.map(|(key, value)| (text(key), text(value))).collect(),
+        variables: variables
+            .map(|(key, value)| (text(key), text(value)))
+            .collect(),
         directory: process.cwd().ok()?,
         sockets,
         open_files,

@@ -151,7 +151,10 @@ impl Rule {
                 ..
             } => {
                 let text = format.fill(|number| parts[number]);
-                if filter.as_ref().is_some_and(|filter| !filter.is_match(&text)) {
+                if filter
+                    .as_ref()
+                    .is_some_and(|filter| !filter.is_match(&text))
+                {
                     return None;
                 }
                 Some(
@@ -173,7 +176,9 @@ impl Substitution {
             && let Some(whole) = found.get(0)
         {
             result += &text[copied..whole.start()];
-            result += &self.to.fill(|n| found.get(n).map_or("", |group| group.as_str()));
+            result += &self
+                .to
+                .fill(|n| found.get(n).map_or("", |group| group.as_str()));
             copied = whole.end();
             next = match (self.is_global, whole.is_empty()) {
                 (false, _) => None,
@@ -204,7 +209,8 @@ impl Template {
                         .filter(|group| *group <= last);
                     let mut number =
                         first.ok_or_else(|| format!("{text} may refer only to $0 to ${last}"))?;
-                    while let Some(longer) = rest.peek().and_then(digit).map(|next| number * 10 + next)
+                    while let Some(longer) =
+                        rest.peek().and_then(digit).map(|next| number * 10 + next)
                         && longer <= last
                     {
                         number = longer;

@@ -102,7 +102,9 @@ impl Comparison<'_> {
         let security = &self.server.security;
         let takes_plain = security
             .zk_tls
-            .map_or(security.allows_plain_clients, |mode| mode != PortTls::Required);
+            .map_or(security.allows_plain_clients, |mode| {
+                mode != PortTls::Required
+            });
         if self.real.given("tls-cert").is_some()
             && self.real.given("zk-tls").is_none()
             && takes_plain
@@ -121,7 +123,9 @@ impl Comparison<'_> {
                 continue;
             };
             let text = match sockets.iter().find(|socket| socket.port() == port) {
-                Some(theirs) if ours.as_ref().is_some_and(|address| is_at(address, theirs)) => continue,
+                Some(theirs) if ours.as_ref().is_some_and(|address| is_at(address, theirs)) => {
+                    continue;
+                }
                 Some(theirs) => format!(
                     "ZooKeeper serves clients on {}, and the plan on {}",
                     SocketAddr::new(theirs.ip().to_canonical(), port),
@@ -171,7 +175,9 @@ impl Comparison<'_> {
         let theirs = Allowed::parse(self.real.given(NAME).unwrap_or_default());
         let ours = &self.server.words;
         let only_in = |one: &Allowed, other: &Allowed, words: &[&str]| {
-            let words = words.iter().filter(|word| one.has(word) && !other.has(word));
+            let words = words
+                .iter()
+                .filter(|word| one.has(word) && !other.has(word));
             Vec::from_iter(words.copied()).join(",")
         };
         let (lost, new) = (

@@ -70,7 +70,8 @@ impl Settings {
                 i64::MAX
             );
             if setting.is_secret() {
-                let literals = Vec::from_iter(values.extract_if(.., |value| !value.starts_with('@')));
+                let literals =
+                    Vec::from_iter(values.extract_if(.., |value| !value.starts_with('@')));
                 ensure!(
                     name != "sasl-user"
                         || literals

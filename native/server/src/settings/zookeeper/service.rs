@@ -108,7 +108,11 @@ impl Service {
         let imported = if member.is_some() { &[][..] } else { &old };
 
         let copies = copies::redirect(settings, self)?;
-        let mut files = Vec::from_iter(copies.iter().map(|copy| (copy.path.clone(), copy.bytes.clone())));
+        let mut files = Vec::from_iter(
+            copies
+                .iter()
+                .map(|copy| (copy.path.clone(), copy.bytes.clone())),
+        );
         let drop_ins = self.drop_ins(imported, old_unit)?;
         files.extend(drop_ins.into_iter().map(|(path, text)| (path, text.into())));
         if !imported.is_empty() {

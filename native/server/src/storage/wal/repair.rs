@@ -99,7 +99,8 @@ impl Extent {
         while at < end.offset {
             bytes.resize(SECTOR, 0);
             file.read_exact(&mut bytes)?;
-            let claimed = layout::claimed_length(&bytes).filter(|length| at + *length as u64 <= end.offset);
+            let claimed =
+                layout::claimed_length(&bytes).filter(|length| at + *length as u64 <= end.offset);
             bytes.resize(
                 claimed.ok_or_else(|| damaged(at))?.next_multiple_of(SECTOR),
                 0,
@@ -120,7 +121,8 @@ impl Extent {
 pub(crate) fn repair_spare_files<F: Files>(wal: &mut Wal<F>) -> bool {
     wal.collect_prepared();
     if matches!(wal.next, Next::Ready(_))
-        && length_of(&wal.files, wal.end.generation + 1).is_ok_and(|generation| generation < wal.segment_bytes)
+        && length_of(&wal.files, wal.end.generation + 1)
+            .is_ok_and(|generation| generation < wal.segment_bytes)
     {
         wal.next = Next::Absent;
     }

@@ -95,7 +95,9 @@ impl Remains {
                 let mut replaced = entry.id.index;
                 let before = self.entries.get(&replaced.prev());
                 // A new leader may have replaced the previous entry within the gap.
-                if self.follows_gap && before.is_some_and(|previous| previous.id.term != entry.id.term) {
+                if self.follows_gap
+                    && before.is_some_and(|previous| previous.id.term != entry.id.term)
+                {
                     replaced = replaced.prev();
                 }
                 self.follows_gap = false;

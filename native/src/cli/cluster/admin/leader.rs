@@ -159,7 +159,10 @@ async fn own_address(found: &str, status: &Status, access: &Access) -> Result<St
         .members
         .iter()
         .find(|member| Some(member.id) == status.id);
-    let Some(own) = own.map(|member| &member.address).filter(|address| *address != found) else {
+    let Some(own) = own
+        .map(|member| &member.address)
+        .filter(|address| *address != found)
+    else {
         return Ok(found.into());
     };
     let is_at = async |address: &str| {

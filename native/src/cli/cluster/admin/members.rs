@@ -144,7 +144,9 @@ impl Add {
             let mut waiting = leader.members().await?.waiting;
             waiting.retain(|applicant| self.id.is_none_or(|id| id == applicant.id));
             let has_heard_all = ALL_HAVE_GREETED <= begun.elapsed();
-            let next = waiting.iter().find(|applicant| obstacle(applicant, &waiting).is_none());
+            let next = waiting
+                .iter()
+                .find(|applicant| obstacle(applicant, &waiting).is_none());
             match next.filter(|_| has_heard_all) {
                 Some(next) => match self
                     .add_one(
@@ -167,7 +169,10 @@ impl Add {
                     Err(Failed(code, why)) => return Err(Failed(code, with_done(&done, why))),
                 },
                 None if !has_heard_all => sleep(ASK_EVERY).await,
-                None => match waiting.iter().find_map(|applicant| obstacle(applicant, &waiting)) {
+                None => match waiting
+                    .iter()
+                    .find_map(|applicant| obstacle(applicant, &waiting))
+                {
                     Some(why) => return Err(Failed(1, with_done(&done, why))),
                     None if !done.is_empty() => return Ok(done.join("\n")),
                     None if begun.elapsed() < TIMEOUT => sleep(ASK_EVERY).await,
@@ -225,7 +230,9 @@ pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> 
             let waiting = leader.members().await?.waiting;
             let new = waiting.into_iter().find(|applicant| applicant.id == *id);
             if new.is_some() || Instant::now() >= until {
-                break new.map(|applicant| applicant.address).filter(|address| !address.is_empty());
+                break new
+                    .map(|applicant| applicant.address)
+                    .filter(|address| !address.is_empty());
             }
             sleep(ASK_EVERY).await;
         };

@@ -22,7 +22,10 @@ const PRINT_EVERY: Duration = Duration::from_secs(2);
 const NO_PROGRESS: Duration = Duration::from_secs(65);
 
 fn role_of(members: &[Member], id: u64) -> Option<MemberRole> {
-    members.iter().find(|member| member.id == id).map(|member| member.role)
+    members
+        .iter()
+        .find(|member| member.id == id)
+        .map(|member| member.role)
 }
 
 struct Watch<'a> {
@@ -48,7 +51,10 @@ pub(super) async fn change(
     body: &str,
 ) -> Result<(), Failed> {
     let mut watch = Watch::new(leader, id);
-    watch.request = leader.status().await.map(|status| Request::new(id, goal, status));
+    watch.request = leader
+        .status()
+        .await
+        .map(|status| Request::new(id, goal, status));
     let failed = tokio::select! {
         reply = leader.ask_within(Duration::MAX, method, path, body) => match reply {
             Ok(_) => return Ok(()),
@@ -135,7 +141,10 @@ impl<'a> Watch<'a> {
                 continue;
             };
             let role = role_of(&members, id);
-            match (pending.into_iter().find(|change| change.id == id), &self.last) {
+            match (
+                pending.into_iter().find(|change| change.id == id),
+                &self.last,
+            ) {
                 (None, None) => match self.is_made().await {
                     Some(true) => return Ok(()),
                     // A member that has not replied may yet pass the request on.

@@ -38,7 +38,10 @@ impl Survivor {
             let boot = Store::read(path, &identity)?;
             let members = configuration_of(&boot)
                 .context("its cluster never had a leader, so there is nothing to recover")?;
-            let forgotten = identity.record(path)?.history().and_then(|history| history.forgotten);
+            let forgotten = identity
+                .record(path)?
+                .history()
+                .and_then(|history| history.forgotten);
             Ok(Self {
                 identity,
                 boot,

@@ -146,7 +146,8 @@ impl Run<'_> {
             let start = |number: u32| {
                 let server = &servers[number as usize % servers.len()];
                 thread::Builder::new().spawn_scoped(scope, move || {
-                    let result = Client::open(self, server, number).and_then(|client| client.run(pattern));
+                    let result =
+                        Client::open(self, server, number).and_then(|client| client.run(pattern));
                     self.active.fetch_sub(1, Ordering::Relaxed);
                     result.with_context(|| format!("a client of {} failed", server.name))
                 })

@@ -211,7 +211,9 @@ impl Template {
         // Each result of a failed multi is a header of 9 bytes and a code, which is 0 for the
         // operations before the one that failed.
         if self.operation == MULTI && int(body, HEADER_BYTES) == Some(-1) {
-            let mut codes = body[HEADER_BYTES..].chunks(13).filter_map(|chunk| int(chunk, 9));
+            let mut codes = body[HEADER_BYTES..]
+                .chunks(13)
+                .filter_map(|chunk| int(chunk, 9));
             return Ok(codes.find(|code| *code != 0).unwrap_or(-1));
         }
         Ok(reply(body)?.1)

@@ -28,7 +28,12 @@ impl Goal {
     pub(super) fn of(step: &Step) -> Self {
         let checks: Vec<&str> = step.checks.iter().map(String::as_str).collect();
         let lasts = |check: &&str| scenario::span(check.strip_prefix("lasts ")?).ok();
-        let progress = conditions(checks.iter().copied().filter(|check| lasts(check).is_none()));
+        let progress = conditions(
+            checks
+                .iter()
+                .copied()
+                .filter(|check| lasts(check).is_none()),
+        );
         match (&checks[..], checks.iter().find_map(lasts)) {
             (["overwritten"], _) => Self::Overwritten(Vec::new()),
             (["one copy"], _) => Self::OneCopy,
@@ -94,7 +99,8 @@ fn is_overwritten(stored: &mut Vec<LogId>, sim: &Sim) -> bool {
     let nodes: Vec<_> = sim.nodes().filter_map(|id| sim.node(id)).collect();
     let is_on_majority = |id: LogId| {
         let durable = nodes.iter().filter(|node| node.durable() >= id.index);
-        let holders = durable.filter(|node| node.entry(id.index).is_some_and(|entry| entry.id == id));
+        let holders =
+            durable.filter(|node| node.entry(id.index).is_some_and(|entry| entry.id == id));
         2 * holders.count() > sim.nodes().count()
     };
     for node in &nodes {

@@ -171,7 +171,11 @@ fn only_znodes_in_a_line_move_and_no_message_covers_the_tree() {
                     assert!(is_in_line || new.middle == old.middle, "{}", old.path);
                     assert_eq!(new.parent, old.parent, "{}", old.path);
                 }
-                for parcel in model.parcels().iter().filter(|parcel| !parcel.text.is_empty()) {
+                for parcel in model
+                    .parcels()
+                    .iter()
+                    .filter(|parcel| !parcel.text.is_empty())
+                {
                     let label = (parcel.spot, pill(&parcel.text, 1.0));
                     let mut boxes = layout.boxes.iter();
                     assert!(!boxes.any(|znode| overlap(label, (znode.middle, layout.box_size))));
@@ -297,8 +301,14 @@ fn the_lock_passes_round_and_a_stale_token_is_rejected() {
 fn every_application_keeps_its_sessions_when_nodes_die() {
     for scene in boards::scenes() {
         let model = &mut opened(scene.name());
-        let sessions =
-            |model: &Model| Vec::from_iter(model.sim().clients().map(|client| (client.session, client.attached)));
+        let sessions = |model: &Model| {
+            Vec::from_iter(
+                model
+                    .sim()
+                    .clients()
+                    .map(|client| (client.session, client.attached)),
+            )
+        };
         let before = sessions(model);
         model.update(Ui::Menu(Some(NodeId(1))));
         model.update(Intervene::Kill);

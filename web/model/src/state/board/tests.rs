@@ -23,7 +23,9 @@ fn watch(model: &mut Model, frames: usize) {
 fn every_solution_works_at_any_pace_and_only_bugs_break_guarantees() {
     let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../www/challenges"));
     assert_eq!(
-        boards::challenges().filter(|board| !board.is_rule()).count(),
+        boards::challenges()
+            .filter(|board| !board.is_rule())
+            .count(),
         files.unwrap().count()
     );
     for board in boards::challenges() {

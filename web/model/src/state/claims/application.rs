@@ -105,14 +105,23 @@ impl Model {
         let highest = self.cluster().stores().next()?.1.greatest();
         let is_stale =
             |status| matches!(status, RecipeStatus::Holding { token: Some(own) } if own < highest);
-        let mut frozen = self.sim().clients().filter(|client| client.paused).map(|client| client.id);
+        let mut frozen = self
+            .sim()
+            .clients()
+            .filter(|client| client.paused)
+            .map(|client| client.id);
         frozen.find(|id| self.sim().statuses(*id).any(|recipe| is_stale(recipe.2)))
     }
 
     fn has_frozen_master(&self) -> bool {
         let frozen = self.sim().clients().filter(|client| client.paused);
         let mut recipes = frozen.flat_map(|client| self.sim().statuses(client.id));
-        recipes.any(|recipe| matches!(recipe, (RecipeKind::Election, _, RecipeStatus::Holding { .. })))
+        recipes.any(|recipe| {
+            matches!(
+                recipe,
+                (RecipeKind::Election, _, RecipeStatus::Holding { .. })
+            )
+        })
     }
 }
 

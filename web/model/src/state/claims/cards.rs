@@ -166,7 +166,9 @@ impl Model {
     pub(crate) fn notification(&self, id: ClientId) -> Option<&WatchEvent> {
         // A consumer hears of every change to its queue, but only a new entry is news.
         let recipes = self.cluster().recipes(id);
-        let queue = recipes.iter().find(|recipe| recipe.kind == RecipeKind::Consumer);
+        let queue = recipes
+            .iter()
+            .find(|recipe| recipe.kind == RecipeKind::Consumer);
         let is_news = |event: &WatchEvent| {
             queue.is_none_or(|queue| !event.path.starts_with(queue.path))
                 || queue_of_new_entry(event).is_some()
@@ -203,8 +205,12 @@ impl Model {
         let seat = self.newest_tree().and_then(|tree| tree.get(MASTER));
         // A master that has lost its connection stops acting as one.
         let is_master = held(RecipeKind::Election).is_some() && guest.is_attached
-            || seat.is_some_and(|znode| Some(znode.stat().ephemeral_owner) == self.session_of(guest.id));
-        let is_frozen = cluster.clients().any(|client| client.id == guest.id && client.paused);
+            || seat.is_some_and(|znode| {
+                Some(znode.stat().ephemeral_owner) == self.session_of(guest.id)
+            });
+        let is_frozen = cluster
+            .clients()
+            .any(|client| client.id == guest.id && client.paused);
         // A recipe's own calls mean nothing to the visitor.
         let report = self.call_report(guest).filter(|_| recipes.is_empty());
         let states = [
@@ -224,7 +230,10 @@ impl Model {
             .map(|(_, key)| words.get(key));
         let input = self.sim().application_input(guest.id).unwrap_or("\u{2013}");
         // A server keeps its settings whatever happens to its connection.
-        let has_settings = !guest.is_gone && recipes.iter().any(|recipe| recipe.kind == RecipeKind::Reader);
+        let has_settings = !guest.is_gone
+            && recipes
+                .iter()
+                .any(|recipe| recipe.kind == RecipeKind::Reader);
         let state = state.map(|state| {
             if has_settings {
                 format!("{input}, {state}")

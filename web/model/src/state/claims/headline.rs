@@ -170,7 +170,9 @@ mod tests {
     fn outcomes(model: &mut Model) -> Vec<(String, Outcome)> {
         (0..300).for_each(|_| model.frame(100.0));
         let guests = model.guests().into_iter();
-        guests.filter_map(|guest| model.last_call(guest.id)).collect()
+        guests
+            .filter_map(|guest| model.last_call(guest.id))
+            .collect()
     }
 
     #[test]

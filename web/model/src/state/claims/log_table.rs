@@ -130,7 +130,8 @@ impl Model {
                 // A fold looks like the last of its entries that the node has.
                 let end = self.log_ends(node).0;
                 let shown = |column: &Column| Index(end.0.clamp(column.first, column.last));
-                let mut cells = Vec::from_iter(columns.iter().map(|column| self.cell(node, shown(column))));
+                let mut cells =
+                    Vec::from_iter(columns.iter().map(|column| self.cell(node, shown(column))));
                 cells.extend(discarded(node).map(|entry| cell_of(entry, EntryStatus::Discarded)));
                 cells.resize(columns.len() + extra, Cell::Empty);
                 rows.push(LogRow {
@@ -176,9 +177,9 @@ impl Model {
         let conflict = tail.clone().find(differs);
         // Where the logs part, or parted until a node discarded its entries.
         let fork = conflict.or(lost.filter(|index| *index <= last));
-        let mut listed = tail
-            .rev()
-            .filter(|index| Some(*index) != fork && entries(*index).any(|entry| self.is_listed(entry)));
+        let mut listed = tail.rev().filter(|index| {
+            Some(*index) != fork && entries(*index).any(|entry| self.is_listed(entry))
+        });
         let wanted = listed.next().into_iter().chain(fork).chain(listed);
         let mut wanted = Vec::from_iter(wanted.take((room / labelled).max(2)));
         let width = |column: &Column| {

@@ -45,7 +45,9 @@ impl Model {
                 || is_tallied && !is_selected && speech::is_about_votes(flight)
         };
         let shown = cluster.packets().filter(|packet| !is_hidden(packet));
-        let mut flights: Vec<_> = shown.filter_map(|packet| Some((packet, way(packet)?))).collect();
+        let mut flights: Vec<_> = shown
+            .filter_map(|packet| Some((packet, way(packet)?)))
+            .collect();
         if flights.is_empty() {
             return Vec::new();
         }

@@ -78,8 +78,10 @@ impl Model {
             }
         }
         // A watch lives in a connection, whatever a dead or frozen client remembers.
-        let is_connected =
-            cluster.clients().any(|client| client.id == id && client.attached) && !self.session_left(id).1;
+        let is_connected = cluster
+            .clients()
+            .any(|client| client.id == id && client.attached)
+            && !self.session_left(id).1;
         // A reader of settings or of a group has a persistent watch, as has a consumer that waits.
         let readers = cluster.recipes(id).into_iter().filter(|recipe| {
             matches!(
@@ -93,7 +95,9 @@ impl Model {
             .map(|watch| watch.0)
             .chain(readers.map(|reader| reader.path));
         for path in watches.filter(|_| is_connected).take(THREADS) {
-            let mut incoming = cluster.packets().filter(|packet| packet.to == End::Client(id));
+            let mut incoming = cluster
+                .packets()
+                .filter(|packet| packet.to == End::Client(id));
             let rings = incoming.any(|packet| match &packet.body {
                 PacketBody::Watch { event, .. } => {
                     event.path == path

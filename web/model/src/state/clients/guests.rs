@@ -142,8 +142,13 @@ impl Model {
         }
         let cluster = self.cluster();
         let is_own = |request: &Request| !matches!(request, Request::Ping | Request::Connect(_));
-        let sent = cluster.calls(id).filter(|call| is_own(&call.request)).last();
-        let is_pending = cluster.clients().any(|client| client.id == id && 0 < client.pending);
+        let sent = cluster
+            .calls(id)
+            .filter(|call| is_own(&call.request))
+            .last();
+        let is_pending = cluster
+            .clients()
+            .any(|client| client.id == id && 0 < client.pending);
         // A client without a connection holds its calls back, so they are not in its history yet.
         if is_pending && sent.is_none_or(|call| call.end.is_some()) {
             let mut done = self.run.interventions().iter().rev();

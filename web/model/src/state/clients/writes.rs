@@ -207,7 +207,8 @@ impl Model {
         self.act(idle.iter().copied().map(SimAction::CloseClient).collect());
         let opened = Vec::from(sides.clone().map(|side| self.open_client_of(side)));
         for _ in 0..OPENING_EVENTS {
-            let is_attached = |id: &ClientId| self.client_view(*id).is_some_and(|view| view.attached);
+            let is_attached =
+                |id: &ClientId| self.client_view(*id).is_some_and(|view| view.attached);
             let is_ready = opened.iter().all(is_attached) && !idle.iter().any(is_attached);
             if is_ready {
                 return opened;

@@ -276,7 +276,8 @@ fn a_printed_lesson_says_what_its_screens_say() {
             shown.push(markup::plain(&model.words, &text));
         });
         let passages = transcript(lesson, Lang::En).into_iter();
-        let printed = passages.flat_map(|passage| [Some(passage.text), passage.task.map(|task| task.1)]);
+        let printed =
+            passages.flat_map(|passage| [Some(passage.text), passage.task.map(|task| task.1)]);
         assert_eq!(Vec::from_iter(printed.flatten()), shown);
     }
 }

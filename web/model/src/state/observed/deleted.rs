@@ -52,7 +52,8 @@ impl Model {
         };
         // A scene deletes znodes all the time, so it keeps only those that a fault has just cost.
         let last = self.run.interventions().last();
-        let is_recent = last.is_some_and(|event| self.sim().now().since(event.time) < SHOWN_IN_SCENES);
+        let is_recent =
+            last.is_some_and(|event| self.sim().now().since(event.time) < SHOWN_IN_SCENES);
         let is_shown = |znode: &Znode<'_>| {
             let owner = znode.stat().ephemeral_owner;
             let has_expired = owner.0 != 0 && node.machine().session(owner).is_none();

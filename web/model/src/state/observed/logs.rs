@@ -52,7 +52,8 @@ impl LogFacts {
         let kept = if is_loaded { KEPT_BRIEFLY } else { KEPT };
         self.read_journal(run, kept);
         self.moment = (run.branch, run.events());
-        self.discarded.retain(|discarded| sim.now().since(discarded.at) < kept);
+        self.discarded
+            .retain(|discarded| sim.now().since(discarded.at) < kept);
         for id in sim.nodes() {
             if sim.node(id).is_some() {
                 self.disks.remove(&id);
@@ -96,7 +97,10 @@ impl LogFacts {
         let skipped = truncations.len().saturating_sub(TRUNCATIONS);
         for (event, node, from) in truncations.into_iter().skip(skipped) {
             let log = run.before(event.number).map(|sim| tail(&sim, node));
-            let lost = log.into_iter().flatten().filter(|entry| entry.id.index >= from);
+            let lost = log
+                .into_iter()
+                .flatten()
+                .filter(|entry| entry.id.index >= from);
             let at = event.time;
             self.discarded
                 .extend(lost.map(|entry| Discarded { node, entry, at }));

@@ -61,8 +61,9 @@ impl Run {
                 return None;
             }
             let mut events = sim.take_events().into_iter();
-            let found =
-                events.find_map(|event| Some(ended(&event)?.0).filter(|packet| packet.id == trace.flight));
+            let found = events.find_map(|event| {
+                Some(ended(&event)?.0).filter(|packet| packet.id == trace.flight)
+            });
             if found.is_some() {
                 return found;
             }

@@ -48,13 +48,12 @@ fn makes_progress(model: &mut Model, scene: &str) -> bool {
         _ => {
             let since = model.events();
             pass(model, 12);
-            let writers =
-                model.run.journal_after(since).iter().filter_map(|event| {
-                    match client_event(&event.what)? {
-                        (client, ClientEvent::Stored { refused: None, .. }) => Some(client),
-                        _ => None,
-                    }
-                });
+            let writers = model.run.journal_after(since).iter().filter_map(|event| {
+                match client_event(&event.what)? {
+                    (client, ClientEvent::Stored { refused: None, .. }) => Some(client),
+                    _ => None,
+                }
+            });
             std::collections::BTreeSet::from_iter(writers).len() == 3
         }
     }

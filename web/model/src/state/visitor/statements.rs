@@ -35,7 +35,12 @@ pub(super) fn picture(model: &Model) -> Vec<String> {
     {
         for (place, cell) in row.cells.iter().enumerate() {
             facts.push(match cell {
-                Cell::Entry(..) if table.columns.get(place).is_some_and(|column| !column.is_labelled) => {
+                Cell::Entry(..)
+                    if table
+                        .columns
+                        .get(place)
+                        .is_some_and(|column| !column.is_labelled) =>
+                {
                     continue;
                 }
                 Cell::Entry(_, label, status) => {
@@ -66,7 +71,12 @@ pub(super) fn picture(model: &Model) -> Vec<String> {
                 .flat_map(|report| [Some(report.verdict), Some(report.detail)])
                 .collect()
         };
-        facts.extend(shown.into_iter().flatten().map(|text| format!("{name} {text}")));
+        facts.extend(
+            shown
+                .into_iter()
+                .flatten()
+                .map(|text| format!("{name} {text}")),
+        );
     }
     for it in model.threads(&layout, &guests) {
         facts.push(format!(

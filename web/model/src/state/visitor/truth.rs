@@ -38,7 +38,8 @@ impl<'a> Truth<'a> {
         let (model, planted) = (self.model, self.sim.settings().planted);
         let lesson = model.course.lesson.as_ref();
         let is_classic = model.run.lesson.is_none() && planted == Some(Flaw::NoPreVote);
-        let is_plain_raft = is_classic || lesson.is_some_and(|progress| progress.lesson.name == "roles");
+        let is_plain_raft =
+            is_classic || lesson.is_some_and(|progress| progress.lesson.name == "roles");
         self.check(
             is_plain_raft || model.planted() == planted,
             "a planted bug is concealed",
@@ -189,7 +190,8 @@ impl<'a> Truth<'a> {
     fn check_row(&mut self, row: &LogRow) {
         let node = self.sim.node(row.node);
         let znode = node.and_then(|node| node.machine().tree().get("/otter"));
-        let held = znode.and_then(|znode| Some(String::from_utf8_lossy(znode.data()?).into_owned()));
+        let held =
+            znode.and_then(|znode| Some(String::from_utf8_lossy(znode.data()?).into_owned()));
         self.check(
             self.model.held_by(row.node) == held,
             "an otter holds another value",
@@ -206,7 +208,8 @@ impl<'a> Truth<'a> {
                 .and_then(|node| node.entry(id.index).cloned());
             let entry = entry.filter(|entry| entry.id == *id);
             let value = label.split_once("/otter ").map(|(_, value)| value);
-            let is_there = entry.is_some_and(|entry| value.is_none_or(|value| carries(&entry, value)));
+            let is_there =
+                entry.is_some_and(|entry| value.is_none_or(|value| carries(&entry, value)));
             self.check(
                 is_there != (*status == EntryStatus::Discarded),
                 "a log has another entry",
@@ -289,7 +292,9 @@ impl<'a> Truth<'a> {
                 // A log can have the value twice, and then the reply tells which entry counts.
                 let entry = match call.and_then(|call| call.end.as_ref()) {
                     Some(CallEnd::Returned { zxid, .. }) if report.outcome == Outcome::Accepted => {
-                        self.revived.node(guest.home).and_then(|node| node.entry(*zxid))
+                        self.revived
+                            .node(guest.home)
+                            .and_then(|node| node.entry(*zxid))
                     }
                     _ => self.entry_with(guest.home, value),
                 };
@@ -351,11 +356,15 @@ impl<'a> Truth<'a> {
                 .get(&thread.path)
                 .map(|znode| znode.stat().ephemeral_owner);
             let is_true = match thread.tie {
-                Tie::Owns => client(thread.client).is_none_or(|client| Some(client.session) == owner),
+                Tie::Owns => {
+                    client(thread.client).is_none_or(|client| Some(client.session) == owner)
+                }
                 Tie::Snapped => owner.is_none(),
                 Tie::Watches | Tie::Rings => {
                     client(thread.client).is_some()
-                        && (sim.watches(thread.client).any(|watch| watch.0 == thread.path)
+                        && (sim
+                            .watches(thread.client)
+                            .any(|watch| watch.0 == thread.path)
                             || sim.statuses(thread.client).any(|status| {
                                 matches!(
                                     status.0,
@@ -375,7 +384,9 @@ fn carries(entry: &Entry, value: &str) -> bool {
     let Payload::Command(bytes) = &entry.payload else {
         return false;
     };
-    bytes.windows(value.len()).any(|window| window == value.as_bytes())
+    bytes
+        .windows(value.len())
+        .any(|window| window == value.as_bytes())
 }
 
 fn value_of(call: &Call) -> Option<&str> {

@@ -108,7 +108,10 @@ impl World {
     }
 
     pub(super) fn children(&self, parent: &str) -> Vec<&str> {
-        let paths = self.znodes.keys().filter(|child| path::parent(child) == parent);
+        let paths = self
+            .znodes
+            .keys()
+            .filter(|child| path::parent(child) == parent);
         paths.map(|path| path::name(path)).collect()
     }
 

@@ -92,7 +92,11 @@ impl FaultPhase<'_> {
             "all earlier sessions end",
             |sim| count(sim) == 0,
         )?;
-        let know = |sim: &Sim| sim.contenders[..WRITER].iter().all(|contender| !contender.is_orphan());
+        let know = |sim: &Sim| {
+            sim.contenders[..WRITER]
+                .iter()
+                .all(|contender| !contender.is_orphan())
+        };
         self.demand(
             GUARANTEE,
             SET_UP,

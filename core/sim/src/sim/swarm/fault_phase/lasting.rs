@@ -119,7 +119,11 @@ impl FaultPhase<'_> {
             }
             _ => serves(view) && fault.disables(),
         };
-        if self.sim.running().any(|view| view.id() == victim && clings(view)) {
+        if self
+            .sim
+            .running()
+            .any(|view| view.id() == victim && clings(view))
+        {
             let text = format!(
                 "member {victim} still serves or follows a leader {} ms after its fault",
                 keep.as_ms()
@@ -191,7 +195,9 @@ impl FaultPhase<'_> {
                 Vec::new()
             }
         };
-        interventions.iter().for_each(|intervention| self.sim.intervene(intervention));
+        interventions
+            .iter()
+            .for_each(|intervention| self.sim.intervene(intervention));
         Ok(sync)
     }
 
@@ -309,7 +315,8 @@ impl FaultPhase<'_> {
                     writes,
                 });
             }
-            let has_lasted = |reign: &Reign| reign.since + keep <= now && reign.writes + 2 <= writes;
+            let has_lasted =
+                |reign: &Reign| reign.since + keep <= now && reign.writes + 2 <= writes;
             if reign.as_ref().is_some_and(has_lasted) && now.since(last_write.1) < keep {
                 break;
             }

@@ -34,7 +34,9 @@ impl World {
                 continue;
             }
             let mut changes = changes(voter).into_iter();
-            if let Some((what, _)) = changes.find(|(_, change)| check.change(voter.id, change).is_ok()) {
+            if let Some((what, _)) =
+                changes.find(|(_, change)| check.change(voter.id, change).is_ok())
+            {
                 let left = Vec::from_iter(left.iter().map(|id| id.0));
                 let text = format!(
                     "member {leader} would {what} member {}, but reaches no majority of {left:?}",

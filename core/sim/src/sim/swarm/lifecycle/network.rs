@@ -90,7 +90,12 @@ impl World {
             match first.remove() {
                 Packet::Greeting { number, greeting } => self.answer(number, *greeting),
                 Packet::Notice { to, run, input } => {
-                    if self.server(to).run.as_ref().is_some_and(|current| current.id == run) {
+                    if self
+                        .server(to)
+                        .run
+                        .as_ref()
+                        .is_some_and(|current| current.id == run)
+                    {
                         self.tell(to, *input);
                     }
                 }
@@ -129,7 +134,9 @@ impl World {
             let Some(run) = &self.server(id).run else {
                 return;
             };
-            let member = self.view(id).and_then(|view| view.configuration().member(peer));
+            let member = self
+                .view(id)
+                .and_then(|view| view.configuration().member(peer));
             if peer == id || !self.network.connects(id, peer) {
                 continue;
             }

@@ -118,7 +118,9 @@ impl World {
         };
         self.server(id).cluster() == self.main
             && self.view(id).is_some_and(has_role)
-            && self.status(id).is_some_and(|status| status.phase == Phase::Member)
+            && self
+                .status(id)
+                .is_some_and(|status| status.phase == Phase::Member)
     }
 
     fn give_up(&mut self) -> Flow {
@@ -160,7 +162,9 @@ impl World {
             if self.chaos_until + LOOK_EVERY > self.now {
                 self.network.cut_off.clear();
             }
-            self.servers.iter_mut().for_each(|server| server.fuse = None);
+            self.servers
+                .iter_mut()
+                .for_each(|server| server.fuse = None);
             return;
         }
         let id = self.pick(&SERVERS);
@@ -176,7 +180,12 @@ impl World {
 
     /// Runs a command that was meant for another directory, or goes back to an earlier peer list.
     fn slip(&mut self, id: NodeId) {
-        let intent = match self.server(id).record.as_ref().map(|record| record.state.clone()) {
+        let intent = match self
+            .server(id)
+            .record
+            .as_ref()
+            .map(|record| record.state.clone())
+        {
             Some(State::Member(own)) if own.awaited.is_none() && self.rng.chance(500) => {
                 self.server_mut(id).listed = self.pick(&self.lists.clone());
                 Intent::Serve

@@ -75,7 +75,9 @@ impl World {
     pub(super) fn ping_probes(&mut self) {
         for (id, server) in SERVERS.into_iter().zip(&self.servers) {
             if let Some(run) = &server.run
-                && let Some(sim) = run.cluster.and_then(|cluster| self.clusters.get_mut(&cluster))
+                && let Some(sim) = run
+                    .cluster
+                    .and_then(|cluster| self.clusters.get_mut(&cluster))
             {
                 let attached = run.probes.iter().filter(|probe| probe.has_session);
                 for conn in attached.filter_map(|probe| probe.conn) {

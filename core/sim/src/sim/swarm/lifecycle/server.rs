@@ -121,7 +121,9 @@ impl World {
         call: impl FnOnce(&mut Lifecycle, Option<View<'_>>) -> R,
     ) -> Option<R> {
         let run = self.servers[id.0 as usize - 1].run.as_mut()?;
-        let view = run.cluster.and_then(|cluster| self.clusters.get(&cluster)?.node(id));
+        let view = run
+            .cluster
+            .and_then(|cluster| self.clusters.get(&cluster)?.node(id));
         Some(call(&mut run.lifecycle, view))
     }
 
@@ -141,7 +143,10 @@ impl World {
             discovery: Span::from_ms(1_000),
             auto_join: self.auto_join.then_some(Span::from_ms(3_000)),
             promise: config.promise(),
-            zookeeper: self.zookeeper.as_ref().and_then(|zookeeper| zookeeper.files_of(id)),
+            zookeeper: self
+                .zookeeper
+                .as_ref()
+                .and_then(|zookeeper| zookeeper.files_of(id)),
             planted: self.flaw,
             // `auto-join` needs it, and the other runs cover clusters without it.
             peer_trust: if self.auto_join {
@@ -153,7 +158,9 @@ impl World {
             ..Settings::offline(id)
         };
         let record = server.record.clone();
-        let contacts = record.iter().flat_map(|record| record.contacts().into_keys());
+        let contacts = record
+            .iter()
+            .flat_map(|record| record.contacts().into_keys());
         let known = contacts.chain(server.listed.iter().copied()).collect();
         self.log(id, &format!("starts {intent:?} with {:?}", server.listed));
         let run = Run {
@@ -301,7 +308,10 @@ impl World {
         let data = match run.intent {
             Intent::Recover => Inheritance::of_disk(server.disk.image()).ok(),
             Intent::Restore | Intent::Import => self.backup.clone(),
-            Intent::Serve => self.zookeeper.as_ref().map(|zookeeper| zookeeper.data_of(id)),
+            Intent::Serve => self
+                .zookeeper
+                .as_ref()
+                .map(|zookeeper| zookeeper.data_of(id)),
             Intent::Mirror(_) => self.zookeeper.as_ref().map(|zookeeper| zookeeper.copy()),
         };
         let Some(data) = data else {

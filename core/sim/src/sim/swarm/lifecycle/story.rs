@@ -390,7 +390,9 @@ impl World {
 
     fn back_up(&mut self) {
         let views = self.wanted.keys().filter_map(|id| self.view(*id));
-        let frozen = views.max_by_key(|view| view.applied()).map(|view| view.frozen());
+        let frozen = views
+            .max_by_key(|view| view.applied())
+            .map(|view| view.frozen());
         self.backup = frozen.map(|(meta, state)| Inheritance::new(state, meta.last, meta.stamp));
     }
 }
@@ -412,8 +414,11 @@ mod tests {
             world.admin(founder, Admin::TakeSnapshot);
             world.want(MemberRole::Learner);
             world.network.delays.insert(learner, Span::from_ms(250));
-            world
-                .work_until(|world| world.view(learner).is_some_and(|view| view.leader().is_some()))?;
+            world.work_until(|world| {
+                world
+                    .view(learner)
+                    .is_some_and(|view| view.leader().is_some())
+            })?;
             world.audit()
         };
         let mut world = World::new(1, None);

@@ -170,7 +170,8 @@ impl Client {
         if self.heard + Span(TIMEOUT.0 / 3 * 2) < now {
             return Err("has heard nothing for two thirds of its timeout".into());
         }
-        if let Some((request, every, due)) = self.repeats.as_mut().filter(|repeat| repeat.2 <= now) {
+        if let Some((request, every, due)) = self.repeats.as_mut().filter(|repeat| repeat.2 <= now)
+        {
             *due = now + *every;
             let request = request.clone();
             self.send([request]);

@@ -101,7 +101,10 @@ impl Port {
     }
 
     pub(super) fn unsent(&self) -> usize {
-        self.conns.values().map(|conn| conn.buffer.unsent().len()).sum()
+        self.conns
+            .values()
+            .map(|conn| conn.buffer.unsent().len())
+            .sum()
     }
 
     pub(super) fn unfinished(&self) -> usize {
@@ -149,7 +152,9 @@ impl Port {
         }
         let mut room = self.room(view);
         while let Some(id) = self.line.call(&mut room, now) {
-            self.conns.entry(id).and_modify(|conn| conn.turn = Turn::Called);
+            self.conns
+                .entry(id)
+                .and_modify(|conn| conn.turn = Turn::Called);
         }
         let mut work = 0;
         for id in first
@@ -259,7 +264,10 @@ impl Port {
             let account = AccountId(id.0);
             if self.accounts.is_read_waiting(account) {
                 // Its pings go first.
-                let ping = client.requests.iter().position(|request| *request == Request::Ping);
+                let ping = client
+                    .requests
+                    .iter()
+                    .position(|request| *request == Request::Ping);
                 let Some(ping) = ping.and_then(|at| client.requests.remove(at)) else {
                     break;
                 };
@@ -371,7 +379,10 @@ impl Port {
                 };
                 let is_long = deferred.is_long();
                 let (reply, cause) = deferred.reply_with_cause();
-                let work = reply.result.as_ref().map_or(0, |response| sizes_of(response).1);
+                let work = reply
+                    .result
+                    .as_ref()
+                    .map_or(0, |response| sizes_of(response).1);
                 let output = NodeOutput::Reply {
                     conn,
                     tag,
@@ -389,7 +400,10 @@ impl Port {
             NodeOutput::Reply {
                 conn, ref reply, ..
             } => {
-                let work = reply.result.as_ref().map_or(0, |response| sizes_of(response).1);
+                let work = reply
+                    .result
+                    .as_ref()
+                    .map_or(0, |response| sizes_of(response).1);
                 (conn, now, output, work)
             }
             NodeOutput::ReadyReply { conn, .. }
@@ -410,7 +424,11 @@ impl Conn {
         while let Some((_, output)) = self.outputs.pop_front_if(|(due, _)| *due <= now) {
             let length = match output {
                 NodeOutput::Reply { tag, reply, .. } => {
-                    let length = HEADER + reply.result.as_ref().map_or(0, |response| sizes_of(response).0);
+                    let length = HEADER
+                        + reply
+                            .result
+                            .as_ref()
+                            .map_or(0, |response| sizes_of(response).0);
                     self.window.answer(length);
                     if let Some(Some(since)) = self.asked_at.pop_front()
                         && reply.result.is_ok()

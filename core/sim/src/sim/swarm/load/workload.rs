@@ -213,7 +213,8 @@ impl Load {
 
     fn wide_parent(&mut self, main: usize, at: NodeId) -> Flow {
         let parent = persistent("/a", self.rng.between(500_000, 1_000_000));
-        let multis = (0..3).map(|batch| children(batch * 700..(batch + 1) * 700, CreateMode::Ephemeral));
+        let multis =
+            (0..3).map(|batch| children(batch * 700..(batch + 1) * 700, CreateMode::Ephemeral));
         self.ask(main, [parent].into_iter().chain(multis))?;
         let lister = self.open(at);
         self.ask(lister, repeat_n(read(ReadKind::Children, "/a", true), 10))?;
@@ -378,7 +379,10 @@ impl Load {
         self.clients[main].send([get]);
         let is_done = |load: &Self| load.clients[main].is_done();
         self.within(A_FEW_SECONDS, "stalled readers make room", is_done)?;
-        let is_closed = |load: &Self| pool.iter().any(|client| !load.clients[*client].is_connected);
+        let is_closed = |load: &Self| {
+            pool.iter()
+                .any(|client| !load.clients[*client].is_connected)
+        };
         self.within(
             Span::from_ms(1_500),
             "a stalled reader is closed",

@@ -91,7 +91,10 @@ impl Audit {
         let before = mem::replace(&mut self.znodes, znodes.collect());
         self.applied = view.applied();
 
-        let operator = sim.clients.get(&OPERATOR).map(|client| client.view().session);
+        let operator = sim
+            .clients
+            .get(&OPERATOR)
+            .map(|client| client.view().session);
         for write in &writes {
             self.note_claims(write, Some(write.session) == operator);
         }

@@ -61,7 +61,10 @@ struct Arrival {
 impl Reign {
     pub(super) fn new(now: Time, view: View<'_>) -> Self {
         let (term, mut inherited) = (view.term(), view.last().index);
-        while view.entry(inherited).is_some_and(|entry| entry.id.term == term) {
+        while view
+            .entry(inherited)
+            .is_some_and(|entry| entry.id.term == term)
+        {
             inherited = inherited.prev();
         }
         Self {
@@ -168,7 +171,10 @@ impl Reign {
                 "confirmed a report of member {to} before a quorum answered a later heartbeat"
             ));
         }
-        let mut renewed = report.sessions.iter().filter(|session| !refused.contains(session));
+        let mut renewed = report
+            .sessions
+            .iter()
+            .filter(|session| !refused.contains(session));
         renewed.try_for_each(|session| self.check_renewal(view, *session, report.at))
     }
 
@@ -243,7 +249,8 @@ impl Reign {
         while self.checked < view.last().index {
             let index = self.checked.next();
             self.checked = index;
-            let Some(Payload::Command(bytes)) = view.entry(index).map(|entry| &entry.payload) else {
+            let Some(Payload::Command(bytes)) = view.entry(index).map(|entry| &entry.payload)
+            else {
                 continue;
             };
             match decode_log_command(bytes) {
@@ -291,7 +298,8 @@ impl Reign {
     fn check_expiry(&mut self, silence: Span, view: View<'_>, idle: &IdleSession) -> Checked {
         let session = idle.session;
         self.ending.insert(session, idle.epoch);
-        let is_current = view.machine().session(session).map(|session| session.epoch) == Some(idle.epoch);
+        let is_current =
+            view.machine().session(session).map(|session| session.epoch) == Some(idle.epoch);
         // No client has that session, and a life checks the length of its wait.
         if is_current && session != LOCK_WAIT_SESSION && silence < lifetime(view, session) {
             return Err(format!(

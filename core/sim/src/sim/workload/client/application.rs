@@ -97,7 +97,8 @@ impl Client {
     pub(super) fn plan_loops(&mut self, now: Time) {
         for one in &mut self.application.loops {
             let mut recipes = self.recipes.statuses();
-            let recipe = recipes.find(|recipe| (recipe.0, recipe.1) == (one.kind, one.command.path()));
+            let recipe =
+                recipes.find(|recipe| (recipe.0, recipe.1) == (one.kind, one.command.path()));
             let status = recipe.map_or(RecipeStatus::Idle, |recipe| recipe.2);
             if one.status.replace(status) == Some(status) {
                 continue;

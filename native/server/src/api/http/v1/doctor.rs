@@ -6,6 +6,7 @@ use axum::http::HeaderMap;
 use otterkeeper_api::clients::Sessions;
 use otterkeeper_api::cluster::Cluster;
 use otterkeeper_api::doctor::{Diagnosis, Finding};
+use otterkeeper_api::names::State as ServerState;
 use otterkeeper_api::status::Status;
 use otterkeeper_api::top::{LONGEST_TOP, Order, TopQuery};
 use serde_json::{from_value, json};
@@ -19,8 +20,11 @@ use crate::api::http::guard::{check_reach, may_see_paths, permit};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
 use crate::diagnosis::answers::{Answer, Answers, NoStatus, reported};
-use crate::diagnosis::{clients, examine, plain, settled_cluster};
+use crate::diagnosis::{self, clients, examine, examine_outsider, plain, settled_cluster};
 use crate::security::access_table::Access;
+
+/// The name of a server that has no member's address.
+const THIS_SERVER: &str = "this server";
 
 pub(in crate::api::http) async fn show(
     State(site): State<SiteHandle>,
@@ -30,6 +34,9 @@ pub(in crate::api::http) async fn show(
 ) -> Result<Json<Diagnosis>, Refusal> {
     let own = status::seen_by(&site, &arrival, &headers).await?;
     let own: Status = from_value(json!(own)).unwrap_or_default();
+    if matches!(own.state, ServerState::Removed | ServerState::Joining) {
+        return Ok(reply(examine_outsider((&THIS_SERVER.to_owned(), &own))));
+    }
     let answers = answers(&own, &stage.cluster().await?);
     let cluster = settled_cluster(&own, &answers, || async { stage.cluster().await.ok() }).await;
     let mut findings = examine(&answers, &cluster);
@@ -48,23 +55,32 @@ pub(in crate::api::http) async fn show(
         let sessions = sessions.map_err(|refusal| refusal.message);
         findings.extend(plain::examine(server, sessions));
     }
+    Ok(reply(findings))
+}
+
+fn reply(findings: Vec<diagnosis::Finding>) -> Json<Diagnosis> {
     let findings = findings.into_iter();
-    let findings = findings.map(|(level, message)| Finding { level, message });
-    Ok(Json(Diagnosis {
-        findings: findings.collect(),
-    }))
+    let findings = findings
+        .map(|(level, message)| Finding { level, message })
+        .collect();
+    Json(Diagnosis { findings })
 }
 
 /// The statuses of all members, and of this server if it is none.
 fn answers(own: &Status, cluster: &Cluster) -> Answers {
     let mut answers = Answers::new();
-    let mut address = "this server";
+    let mut address = THIS_SERVER;
     for member in &cluster.members {
         if Some(member.id) == own.id {
             address = &member.address;
         } else {
             let why = || NoStatus::Down(member.why.clone().unwrap_or_default());
-            let answer = reported(member, own).map(Answer::from).ok_or_else(why);
+            let mut status = reported(member, own);
+            // A report has only what anyone may see.
+            if let Some(status) = status.as_mut().filter(|_| own.id.is_some()) {
+                status.quotas_exceeded.clone_from(&own.quotas_exceeded);
+            }
+            let answer = status.map(Answer::from).ok_or_else(why);
             answers.insert(member.address.clone(), answer);
         }
     }

@@ -44,20 +44,19 @@ pub(in crate::api::http) async fn list(
         running(site)?.with_view(|view| {
             let members = view.configuration().members().iter();
             let members = members.map(|member| in_json(&view, member)).collect();
-            let waiting =
-                membership::applicants(&site.peers)
-                    .into_iter()
-                    .map(|applicant| api::Applicant {
-                        id: applicant.member.id.server_id(),
-                        replaces: view
-                            .machine()
-                            .members()
-                            .wanted()
-                            .member(applicant.member.id)
-                            .is_some(),
-                        learner: applicant.member.role == MemberRole::Learner,
-                        address: applicant.member.address,
-                    });
+            let waiting = membership::applicants(&site.peers)
+                .into_iter()
+                .map(|applicant| api::Applicant {
+                    id: applicant.member.id.server_id(),
+                    replaces: view
+                        .machine()
+                        .members()
+                        .wanted()
+                        .member(applicant.member.id)
+                        .is_some(),
+                    learner: applicant.member.role == MemberRole::Learner,
+                    address: applicant.member.address,
+                });
             let waiting = waiting.collect();
             Ok(Json(Members {
                 members,
@@ -317,8 +316,11 @@ async fn change(
             let target = members.settled().changed(&change);
             // Only retiring a replica justifies overriding a client's `reconfig`.
             let replica = |of: &Configuration| of.member(id).map(|member| member.replica);
-            let retires = replica(members.settled())
-                .is_some_and(|old| target.as_ref().is_ok_and(|target| replica(target) != Some(old)));
+            let retires = replica(members.settled()).is_some_and(|old| {
+                target
+                    .as_ref()
+                    .is_ok_and(|target| replica(target) != Some(old))
+            });
             if view.machine().blocks_additions() && !retires {
                 members.version()
             } else {

@@ -30,6 +30,7 @@ use crate::api::{largest_subtrees, warnings};
 use crate::driver::NodeHandle;
 use crate::peer::Peers;
 use crate::security::access_table::Access;
+use crate::security::{Part, Security};
 
 /// Limit on the subtrees that the status names.
 const SUBTREES_LISTED: usize = 100;
@@ -38,6 +39,8 @@ const SUBTREES_LISTED: usize = 100;
 #[derive(Default)]
 struct Viewer {
     is_admin: bool,
+    /// Whether the paths with quotas, which count as metrics, are hidden from it.
+    lacks_metrics: bool,
     largest_subtrees: Vec<Subtree>,
 }
 
@@ -72,6 +75,9 @@ impl Viewer {
             is_admin: is_administrator(site, arrival, headers)
                 .await
                 .unwrap_or(false),
+            lacks_metrics: permit(Access::Metrics, site, arrival, headers)
+                .await
+                .is_err(),
             largest_subtrees,
         })
     }
@@ -218,8 +224,20 @@ fn members_of(view: View<'_>) -> Vec<Member> {
 }
 
 /// The status in this member's report, which the others pass on.
-pub(in crate::api::http) fn for_members(peers: &Peers, node: &NodeHandle) -> Status {
-    let mut status = node.with_view(|view| of_member(peers, node, view, Viewer::default()));
+pub(in crate::api::http) fn for_members(security: &Security) -> fn(&Peers, &NodeHandle) -> Status {
+    if security.closed.contains(&Part::Metrics) {
+        |peers, node| for_anyone(peers, node, true)
+    } else {
+        |peers, node| for_anyone(peers, node, false)
+    }
+}
+
+fn for_anyone(peers: &Peers, node: &NodeHandle, lacks_metrics: bool) -> Status {
+    let viewer = Viewer {
+        lacks_metrics,
+        ..Viewer::default()
+    };
+    let mut status = node.with_view(|view| of_member(peers, node, view, viewer));
     if node.is_leaving() {
         status.outage = Some(stopping().message);
     }
@@ -264,7 +282,7 @@ fn of_member(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -
         sessions: machine.session_count(),
         connections: node.connections(),
         watches: view.watches().len(),
-        quotas_exceeded: quotas_exceeded(machine.tree()),
+        quotas_exceeded: quotas_exceeded(machine.tree(), viewer.lacks_metrics),
         config_writers: config_acl::writers(machine, viewer.is_admin),
         requires_login: Some(!view.settings().enforce_auth.is_empty()),
         disk_nearly_full: view.verdicts().is_disk_nearly_full,
@@ -285,11 +303,11 @@ fn of_member(peers: &Peers, node: &NodeHandle, view: View<'_>, viewer: Viewer) -
 }
 
 /// Subtrees that hold more than their quota.
-fn quotas_exceeded(tree: &Tree) -> Vec<String> {
+fn quotas_exceeded(tree: &Tree, hides_paths: bool) -> Vec<String> {
     let over = tree
         .quotas()
         .filter(|(_, limits, used)| limits.is_exceeded(*used));
     over.take(SUBTREES_LISTED)
-        .map(|(path, ..)| path.to_owned())
+        .map(|(path, ..)| if hides_paths { "(hidden)" } else { path }.to_owned())
         .collect()
 }

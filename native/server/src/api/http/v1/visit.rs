@@ -245,7 +245,8 @@ impl Visit {
             return Err(Refusal::of(error, ""));
         }
         if let Err(error) = reply.result
-            && let Some(message) = cause.and_then(|cause| refusal_cause::of_request(&self.node, cause))
+            && let Some(message) =
+                cause.and_then(|cause| refusal_cause::of_request(&self.node, cause))
         {
             if cause == Some(RefusalCause::RateLimit) {
                 return Err(Refusal::throttled(message));

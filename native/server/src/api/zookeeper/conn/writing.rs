@@ -126,7 +126,10 @@ impl Connection {
     /// Ends a connection whose output is all written. After an outage, a client that does not close its end gets a reset.
     pub(super) async fn end_in_order(&mut self) {
         let begun = self.limit.as_ref().filter(|_| self.stage == Stage::Ending);
-        let until = begun.map_or_else(|| Instant::now() + self.closing_limit(), |closing| closing.deadline());
+        let until = begun.map_or_else(
+            || Instant::now() + self.closing_limit(),
+            |closing| closing.deadline(),
+        );
         if timeout_at(until, drain(&mut self.stream)).await.is_err() && self.is_abrupt() {
             self.socket().reset_on_close();
         }

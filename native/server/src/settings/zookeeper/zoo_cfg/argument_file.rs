@@ -16,7 +16,10 @@ pub(super) fn parse(text: &str) -> Vec<String> {
             }
             ('#', None) => {
                 unquoted.clear();
-                while letters.next_if(|letter| !matches!(letter, '\n' | '\r')).is_some() {}
+                while letters
+                    .next_if(|letter| !matches!(letter, '\n' | '\r'))
+                    .is_some()
+                {}
                 while letters.next_if(char::is_ascii_whitespace).is_some() {}
             }
             ('"' | '\'', None) => {

@@ -79,7 +79,9 @@ impl StatusPort {
     pub fn of(settings: &Settings) -> Option<Self> {
         let (host, port) = settings.given("zk-listen")?.rsplit_once(':')?;
         let is_secure = settings.given("tls-cert").is_some()
-            && settings.given("zk-tls").is_none_or(|mode| mode == "required");
+            && settings
+                .given("zk-tls")
+                .is_none_or(|mode| mode == "required");
         Some(Self::new(Some(host.into()), port.parse().ok()?, is_secure))
     }
 

@@ -52,7 +52,9 @@ pub(super) fn translate(draft: &mut Draft) {
         let why = format_args!("has no effect: {path} has no section {section}");
         draft.note(&file, why);
     }
-    let uses_kerberos = modules.iter().any(|module| module.class.ends_with(WITH_KEYTAB));
+    let uses_kerberos = modules
+        .iter()
+        .any(|module| module.class.ends_with(WITH_KEYTAB));
     for Module { class, options, .. } in modules {
         if class.ends_with(WITH_KEYTAB) {
             kerberos::add_keytab(draft, &file, &options);

@@ -46,7 +46,10 @@ pub(super) fn flags(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<Vec<Ent
         );
         names.push("JAVA_OPTS");
     }
-    if zoo_cfg.extension().is_some_and(|extension| extension == "properties") {
+    if zoo_cfg
+        .extension()
+        .is_some_and(|extension| extension == "properties")
+    {
         names.extend(OF_KAFKA);
     }
     scripts.extend(SCRIPTS.map(|name| folder.join(name)));
@@ -101,7 +104,9 @@ fn split(shell: &Shell, name: &str) -> Vec<Entry> {
 /// someone in.
 fn refuse_others(draft: &mut Draft, shell: &Shell, counted: &[Entry]) {
     let is_missed = |flag: &Entry| {
-        RELEVANT.iter().any(|relevant| flag.value.contains(relevant))
+        RELEVANT
+            .iter()
+            .any(|relevant| flag.value.contains(relevant))
             && !counted.iter().any(|known| {
                 known.value.starts_with("-D")
                     && flag
@@ -123,7 +128,11 @@ fn refuse_others(draft: &mut Draft, shell: &Shell, counted: &[Entry]) {
              variable"));
         }
     }
-    for name in shell.values.keys().filter(|name| *name != "CLIENT_JVMFLAGS") {
+    for name in shell
+        .values
+        .keys()
+        .filter(|name| *name != "CLIENT_JVMFLAGS")
+    {
         let can_reach_java = shell.exported.contains(name) || OF_JAVA.contains(&&**name);
         if can_reach_java
             && !draft.is_ignored(name)
@@ -147,7 +156,8 @@ fn follow(draft: &mut Draft, folder: &Path, scripts: &[PathBuf]) -> anyhow::Resu
             .or_insert(path.display().to_string());
     };
     preset("ZOOCFGDIR", folder);
-    let beside = Some(folder.with_file_name("bin")).filter(|folder| folder.join("zkServer.sh").exists());
+    let beside =
+        Some(folder.with_file_name("bin")).filter(|folder| folder.join("zkServer.sh").exists());
     if let Some(bin) = draft.variable("ZOOBINDIR").map(PathBuf::from).or(beside) {
         preset("ZOOBINDIR", &bin);
         preset("ZOOKEEPER_PREFIX", &bin.join(".."));
@@ -158,7 +168,9 @@ fn follow(draft: &mut Draft, folder: &Path, scripts: &[PathBuf]) -> anyhow::Resu
             path.display().to_string(),
         );
         if draft.is_ignored(&name) {
-            if latin1::read(path).is_ok_and(|text| RELEVANT.iter().any(|relevant| text.contains(relevant))) {
+            if latin1::read(path)
+                .is_ok_and(|text| RELEVANT.iter().any(|relevant| text.contains(relevant)))
+            {
                 draft.differs(format_args!(
                     "the flags for ZooKeeper in {file} are ignored"
                 ));

@@ -104,7 +104,11 @@ impl Running {
             text.lines().flat_map(|line| words(line, true)).collect()
         });
         let property = format!("-D{}=", jaas::PROPERTY);
-        if let Some(value) = flags.iter().rev().find_map(|flag| flag.strip_prefix(&property)) {
+        if let Some(value) = flags
+            .iter()
+            .rev()
+            .find_map(|flag| flag.strip_prefix(&property))
+        {
             arguments.check_age("JAAS file", jaas::path_in(value));
         }
         let entry = |flag: &String| Entry::new("the command line", flag, &origin);

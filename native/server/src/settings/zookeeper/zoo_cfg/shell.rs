@@ -46,7 +46,10 @@ impl Shell {
         for mut command in commands(script) {
             let command = command.as_mut().map_err(|line| *line)?;
             command.is_certain &= !may_have_returned;
-            may_have_returned |= command.words.iter().any(|word| self.expand(word) == "return")
+            may_have_returned |= command
+                .words
+                .iter()
+                .any(|word| self.expand(word) == "return")
                 && !command.is_in_function;
             self.run(command, file).ok_or(command.line)?;
         }
@@ -65,14 +68,22 @@ impl Shell {
             (own != "IFS").then_some(())
         };
         // `${NAME:=VALUE}` and `$((NAME=1))` assign too.
-        for inner in command.words.iter().flat_map(|word| word.split('$').skip(1)) {
+        for inner in command
+            .words
+            .iter()
+            .flat_map(|word| word.split('$').skip(1))
+        {
             if inner.starts_with(['{', '('])
                 && let Some((name, _)) = inner.split_once('=')
             {
                 set(self, name.trim_matches(['{', '(', ':', ' ']), None)?;
             }
         }
-        let count = command.words.iter().map_while(|word| assignment(word)).count();
+        let count = command
+            .words
+            .iter()
+            .map_while(|word| assignment(word))
+            .count();
         let (prefix, rest) = command.words.split_at(count);
         let words = Vec::from_iter(rest.iter().map(|word| self.expand(word)));
         for (name, value) in prefix.iter().filter_map(|word| assignment(word)) {
@@ -169,7 +180,8 @@ impl Shell {
                     at += name.len();
                     // The name may go on in the next line.
                     let is_split = word[at..].starts_with("\\\n")
-                        && word[at + 2..].starts_with(|letter| is_of_name(letter) || letter == '\\');
+                        && word[at + 2..]
+                            .starts_with(|letter| is_of_name(letter) || letter == '\\');
                     text += &self.parameter(if is_split { "" } else { name });
                 }
                 _ if quote.is_some() => text.push(next),

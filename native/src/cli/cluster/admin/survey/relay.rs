@@ -35,7 +35,8 @@ pub(super) async fn complete(
         access,
     }: &Servers,
 ) {
-    let entry = statuses(answers).find(|(at, status)| given.contains(at) && status.cluster.is_some());
+    let entry =
+        statuses(answers).find(|(at, status)| given.contains(at) && status.cluster.is_some());
     let Some((entry, base)) = entry.map(|(at, status)| (at.clone(), status.clone())) else {
         return;
     };
@@ -71,8 +72,9 @@ pub(super) async fn complete(
         is_mixed_up = is_foreign(&status_of(access, &own.address).await.and_then(Answer::read));
     }
     if is_mixed_up {
-        answers
-            .retain(|at, result| given.contains(at) || result.as_ref().is_ok_and(|answer| is_ours(&answer.status)));
+        answers.retain(|at, result| {
+            given.contains(at) || result.as_ref().is_ok_and(|answer| is_ours(&answer.status))
+        });
     }
     for (id, address) in missing {
         let answer = answers.entry(address.to_owned());

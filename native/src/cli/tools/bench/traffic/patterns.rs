@@ -73,7 +73,9 @@ impl<'a> Client<'a> {
             }
             Pattern::State => self.repeat(|link, own| {
                 let requests = [&write, &read, &read, &read];
-                requests.iter().try_for_each(|request| ask(link, request, own))
+                requests
+                    .iter()
+                    .try_for_each(|request| ask(link, request, own))
             }),
             Pattern::Multi => {
                 let paths = Vec::from_iter((0..BATCH).map(|at| format!("{}/n{at}", self.own)));

@@ -20,7 +20,10 @@ impl World {
         self.wanted.remove(&id);
         let mut asked = None;
         self.work_until(|world| {
-            let Some(members) = world.leader().map(|leader| leader.machine().members().clone()) else {
+            let Some(members) = world
+                .leader()
+                .map(|leader| leader.machine().members().clone())
+            else {
                 return false;
             };
             // A new leader holds an inherited removal back, until the operator asks again.

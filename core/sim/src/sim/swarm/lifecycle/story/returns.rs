@@ -78,7 +78,9 @@ impl World {
             self.network.cut_off.clear();
             self.pass(Span::from_ms(3_000))?;
             self.may_split = None;
-            let is_marked = self.status(id).is_some_and(|status| status.phase == Phase::OldCopy);
+            let is_marked = self
+                .status(id)
+                .is_some_and(|status| status.phase == Phase::OldCopy);
             if !is_marked || self.view(id).is_none_or(|view| view.leader().is_some()) {
                 let text = format!("server {id} does not stand aside as an old copy");
                 self.breach(Property::ShortLogStopsStart, text);

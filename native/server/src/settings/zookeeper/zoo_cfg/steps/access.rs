@@ -107,7 +107,9 @@ fn enforce_schemes(draft: &mut Draft) {
     let offers_sasl = providers
         .iter()
         .any(|provider| provider.value.ends_with(".SASLAuthenticationProvider"));
-    providers.into_iter().for_each(|provider| draft.add(provider));
+    providers
+        .into_iter()
+        .for_each(|provider| draft.add(provider));
     if (offers_sasl || draft.value("enforce-auth").as_deref() == Some("sasl"))
         && !draft.is_set("sasl-user")
         && !draft.is_set("kerberos-keytab")

@@ -104,7 +104,10 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
     }
     draft.set("data", directory.join("otterkeeper").display());
     draft.predecessor.data_dir = Some(directory.clone());
-    if let Some(entry) = draft.take("dataLogDir").filter(|entry| !entry.value.is_empty()) {
+    if let Some(entry) = draft
+        .take("dataLogDir")
+        .filter(|entry| !entry.value.is_empty())
+    {
         draft.note(
             &entry,
             "is used only for the import: the log is stored in --data",
@@ -174,7 +177,10 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(draft: &mut Draft, ense
     if !ensemble.is_distributed {
         return;
     }
-    let observers = ensemble.servers.iter().filter(|(_, server)| server.0.is_observer);
+    let observers = ensemble
+        .servers
+        .iter()
+        .filter(|(_, server)| server.0.is_observer);
     let observers = observers.map(|(id, (line, _))| (NodeId::of_server(*id), line.address()));
     draft.predecessor.observers = observers.collect();
     if let Some((line, _)) = ensemble.own_line() {

@@ -151,7 +151,8 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
 
 /// Whether whoever reaches `listen` reaches the port for clients too.
 pub(in crate::settings::zookeeper::zoo_cfg) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
-    let [clients, listen] = ["zk-listen", "listen"].map(|name| draft.value(name).unwrap_or_default());
+    let [clients, listen] =
+        ["zk-listen", "listen"].map(|name| draft.value(name).unwrap_or_default());
     covers(&clients, &listen) || is_loopback(&clients) && is_loopback(&listen)
 }
 
