@@ -179,9 +179,12 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
         value.is_some_and(|value| value.is_empty())
     };
     command
-        .mut_args(|arg| match names_nothing(&arg) {
-            true => arg.env(Resettable::Reset),
-            false => arg,
+        .mut_args(|arg| {
+            if names_nothing(&arg) {
+                arg.env(Resettable::Reset)
+            } else {
+                arg
+            }
         })
         .mut_subcommands(without_empty_variables)
 }

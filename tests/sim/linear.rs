@@ -116,9 +116,10 @@ impl Keeper {
     fn step(&mut self, step: &Step) -> Result<Option<u64>, Reason> {
         let found = |keeper: &Self, key, wanted: Option<u64>| {
             let (_, version, mortal) = *keeper.cells.get(&key).ok_or(Reason::Absent)?;
-            match wanted.is_none_or(|wanted| wanted == version) {
-                true => Ok((version, mortal)),
-                false => Err(Reason::Version),
+            if wanted.is_none_or(|wanted| wanted == version) {
+                Ok((version, mortal))
+            } else {
+                Err(Reason::Version)
             }
         };
         match *step {
@@ -257,9 +258,10 @@ where
     let mut tester = LinearizabilityTester::new(spec);
     for (at, is_call) in events.into_values() {
         let done = &operations[at];
-        let taken = match is_call {
-            true => tester.on_invoke(done.thread, done.asked.clone()),
-            false => tester.on_return(done.thread, done.reported.clone()),
+        let taken = if is_call {
+            tester.on_invoke(done.thread, done.asked.clone())
+        } else {
+            tester.on_return(done.thread, done.reported.clone())
         };
         taken.expect("threads do one thing at a time");
     }
@@ -331,9 +333,12 @@ fn registers_are_judged_as_stateright_judges_them() {
     compare("registers", (HISTORIES, 0), |rng, perturbed| {
         let mut value = 0;
         let count = rng.between(2, 8) as usize;
-        let ask = |rng: &mut Rng| match rng.chance(500) {
-            true => RegisterOp::Write(rng.below(4)),
-            false => RegisterOp::Read,
+        let ask = |rng: &mut Rng| {
+            if rng.chance(500) {
+                RegisterOp::Write(rng.below(4))
+            } else {
+                RegisterOp::Read
+            }
         };
         let act = |_: &mut Rng, asked: &RegisterOp<u64>| match asked {
             RegisterOp::Write(new) => {
@@ -476,9 +481,10 @@ fn expirables(done: &Done<Ask, Reported>) -> Vec<usize> {
 fn ask(rng: &mut Rng, ends: bool) -> Ask {
     if rng.chance(350) {
         let key = rng.below(PARENTS.len() as u64) as usize;
-        return match rng.chance(500) {
-            true => Ask::Read(key),
-            false => Ask::Look(key),
+        return if rng.chance(500) {
+            Ask::Read(key)
+        } else {
+            Ask::Look(key)
         };
     }
     let count = [1, 1, 2, 3][rng.below(4) as usize];

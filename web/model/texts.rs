@@ -97,11 +97,12 @@ fn form(pattern: &Pattern<&str>, for_one: bool) -> Result<String, String> {
 }
 
 fn plain(text: &str) -> Result<&str, String> {
-    match text.contains(['{', '}', '\\', PART, '\n']) {
-        true => Err(format!(
+    if text.contains(['{', '}', '\\', PART, '\n']) {
+        Err(format!(
             "more than a line, or a character with a meaning: {text:?}"
-        )),
-        false => Ok(text),
+        ))
+    } else {
+        Ok(text)
     }
 }
 

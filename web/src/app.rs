@@ -198,9 +198,10 @@ impl Component for App {
                 <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
             }
         });
-        let main = match is_front {
-            true => front(&model, of, floating),
-            false => self.workbench(&model, of, floating),
+        let main = if is_front {
+            front(&model, of, floating)
+        } else {
+            self.workbench(&model, of, floating)
         };
         html! {
             // Different keys keep the layouts from sharing elements.

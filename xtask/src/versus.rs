@@ -134,12 +134,12 @@ impl Args {
 
 /// Measures both servers and prints a table. `packed` is the server in the packages.
 pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
-    let program = match args.packed {
-        true if !packed.is_file() => {
-            bail!("there is no packaged server yet: run `cargo xtask dist` first")
-        }
-        true => packed.to_owned(),
-        false => args.program.clone().map_or_else(build_server, Ok)?,
+    let program = if args.packed && !packed.is_file() {
+        bail!("there is no packaged server yet: run `cargo xtask dist` first")
+    } else if args.packed {
+        packed.to_owned()
+    } else {
+        args.program.clone().map_or_else(build_server, Ok)?
     };
     take(&program)?;
     let kinds = args.only.map_or(Kind::ALL.to_vec(), |kind| vec![kind]);

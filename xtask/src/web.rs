@@ -124,8 +124,9 @@ fn drive(
     let mut child = step::spawn(&mut command)?;
     let status = child.wait().context("cannot wait for a child process")?;
     step::reaped(&child);
-    Ok(match status.success() {
-        true => ExitCode::SUCCESS,
-        false => ExitCode::FAILURE,
+    Ok(if status.success() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
     })
 }

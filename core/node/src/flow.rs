@@ -141,9 +141,10 @@ impl Limits {
     /// The turns that connections take for large requests and replies.
     #[must_use]
     pub fn turns<K: Ord + Copy, T>(&self) -> Turns<K, T> {
-        Turns::new(match self.has_planted_bug(Flaw::NoTurns) {
-            false => self.step,
-            true => usize::MAX,
+        Turns::new(if !self.has_planted_bug(Flaw::NoTurns) {
+            self.step
+        } else {
+            usize::MAX
         })
     }
 }

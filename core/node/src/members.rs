@@ -239,9 +239,10 @@ impl Configuration {
         if twice || too_long || changed.voters().next().is_none() {
             return Err(BadChange::Invalid);
         }
-        match unknown_replica {
-            true => Err(BadChange::UnknownReplica),
-            false => Ok(changed),
+        if unknown_replica {
+            Err(BadChange::UnknownReplica)
+        } else {
+            Ok(changed)
         }
     }
 

@@ -187,9 +187,10 @@ fn refusal(answer: &Response<Option<Vec<u8>>>) -> String {
     let text = String::from_utf8_lossy(answer.body().as_deref().unwrap_or_default());
     let text = shortened(&text);
     // A proxy may answer with a page.
-    match text.is_empty() || text.starts_with('<') {
-        true => answer.status().to_string(),
-        false => text,
+    if text.is_empty() || text.starts_with('<') {
+        answer.status().to_string()
+    } else {
+        text
     }
 }
 

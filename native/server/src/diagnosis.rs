@@ -259,16 +259,17 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
     let feeders = mirrors.filter(|(_, mirror)| mirror.feeding);
     let feeders = Vec::from_iter(feeders.map(|(server, _)| server)).join(", ");
     let text = "the cluster is a read-only mirror of ZooKeeper";
-    Some(match feeders.is_empty() {
-        false => (Level::Good, format!("{text}, fed by {feeders}")),
-        true => (
+    Some(if !feeders.is_empty() {
+        (Level::Good, format!("{text}, fed by {feeders}"))
+    } else {
+        (
             Level::Warning,
             format!(
                 "{text}, and no reachable member is feeding it: run one with `otterkeeper \
-                 mirror`, and check that it reaches ZooKeeper's leader. If ZooKeeper is gone \
-                 for good, run `otterkeeper cluster take-over --zookeeper-lost`"
+             mirror`, and check that it reaches ZooKeeper's leader. If ZooKeeper is gone \
+             for good, run `otterkeeper cluster take-over --zookeeper-lost`"
             ),
-        ),
+        )
     })
 }
 

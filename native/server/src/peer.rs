@@ -330,8 +330,9 @@ impl Peer {
 }
 
 const fn lane_of(message: &PeerMessage) -> LaneKind {
-    match is_bulk(message) {
-        true => LaneKind::Bulk,
-        false => LaneKind::Control,
+    if is_bulk(message) {
+        LaneKind::Bulk
+    } else {
+        LaneKind::Control
     }
 }

@@ -162,12 +162,13 @@ impl Secret {
     /// If an HTTP header cannot carry it.
     pub fn token(&self) -> Result<&str, &'static str> {
         let is_allowed = |byte: u8| byte.is_ascii_graphic() || matches!(byte, b' ' | b'\t');
-        match self.text().bytes().all(is_allowed) {
-            true => Ok(self.text()),
-            false => Err(
+        if self.text().bytes().all(is_allowed) {
+            Ok(self.text())
+        } else {
+            Err(
                 "must be one line of ASCII, because it is sent in an HTTP header: generate one \
-                 with `openssl rand -hex 32`",
-            ),
+             with `openssl rand -hex 32`",
+            )
         }
     }
 }

@@ -159,9 +159,10 @@ fn beside(name: &str, about: &str) -> String {
     const COLUMN: usize = 14;
     let mut lines = wrapped(about, WIDTH - COLUMN).into_iter();
     let mut text = format!("  {name}");
-    match name.len() + 3 <= COLUMN {
-        true => text.push_str(&" ".repeat(COLUMN - 2 - name.len())),
-        false => text.push_str(&format!("\n{}", " ".repeat(COLUMN))),
+    if name.len() + 3 <= COLUMN {
+        text.push_str(&" ".repeat(COLUMN - 2 - name.len()))
+    } else {
+        text.push_str(&format!("\n{}", " ".repeat(COLUMN)))
     }
     text.push_str(&lines.next().unwrap_or_default());
     for line in lines {

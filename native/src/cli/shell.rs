@@ -242,9 +242,10 @@ impl Shell {
                 Ok(())
             }
             ShellCommand::AddWatch { mode, path } => {
-                let mode = match mode.eq_ignore_ascii_case("PERSISTENT") {
-                    true => WatchMode::Persistent,
-                    false => WatchMode::Recursive,
+                let mode = if mode.eq_ignore_ascii_case("PERSISTENT") {
+                    WatchMode::Persistent
+                } else {
+                    WatchMode::Recursive
                 };
                 let since = None;
                 let request = Request::AddWatch {

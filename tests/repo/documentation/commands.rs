@@ -227,9 +227,10 @@ impl Reader {
         let http = &self.cluster.member(0).http;
         let text = format!("const location = {{ host: \"{http}\" }};\n{EXIT_AFTER_WORLD}\n{text}");
         let output = self.succeed("node", &[sockets[0], sockets[1], &text])?;
-        match output.contains("world") && !output.contains("\"error\":") {
-            true => Ok(()),
-            false => Err(output),
+        if output.contains("world") && !output.contains("\"error\":") {
+            Ok(())
+        } else {
+            Err(output)
         }
     }
 
@@ -334,17 +335,21 @@ fn takes(mut program: Command, arguments: &[&str]) -> Result<(), String> {
         .arg("--help")
         .output()
         .map_err(|error| error.to_string())?;
-    match output.status.success() {
-        true => Ok(()),
-        false => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+    if output.status.success() {
+        Ok(())
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).into_owned())
     }
 }
 
 /// Whether packages, features, examples, test modules and fuzz targets of a call of cargo exist.
 fn cargo(arguments: &[&str]) -> Result<(), String> {
-    let exists = |path: String| match root().join(&path).exists() {
-        true => Ok(()),
-        false => Err(format!("there is no {path}")),
+    let exists = |path: String| {
+        if root().join(&path).exists() {
+            Ok(())
+        } else {
+            Err(format!("there is no {path}"))
+        }
     };
     match arguments {
         ["xtask", rest @ ..] => {

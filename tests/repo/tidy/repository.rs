@@ -106,9 +106,10 @@ impl Source {
 
     /// The code without unit tests, which may import and use what the code under test may not.
     pub(super) fn product(&self) -> String {
-        match self.is_unit_tests {
-            true => String::new(),
-            false => lexer::without_test_modules(&self.code()),
+        if self.is_unit_tests {
+            String::new()
+        } else {
+            lexer::without_test_modules(&self.code())
         }
     }
 }

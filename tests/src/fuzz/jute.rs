@@ -128,15 +128,17 @@ fn segments(draw: &mut Draw<'_>) {
 fn group(draw: &mut Draw<'_>, generation: u64, out: &mut Vec<u8>) {
     let is_sealed = !draw.is_one_in(8);
     let mut body = Vec::new();
-    let named = match draw.is_one_in(4) {
-        true => draw.number(),
-        false => generation,
+    let named = if draw.is_one_in(4) {
+        draw.number()
+    } else {
+        generation
     };
     body.extend(named.to_le_bytes());
     body.extend(draw.near(generation).to_le_bytes());
-    let synced = match draw.is_one_in(4) {
-        true => draw.number(),
-        false => out.len() as u64,
+    let synced = if draw.is_one_in(4) {
+        draw.number()
+    } else {
+        out.len() as u64
     };
     body.extend(synced.to_le_bytes());
     if !draw.is_one_in(4) {
@@ -153,9 +155,10 @@ fn group(draw: &mut Draw<'_>, generation: u64, out: &mut Vec<u8>) {
     let length = (body.len() + 8) as u32;
     let mut sealed = length.to_le_bytes().to_vec();
     sealed.extend(body);
-    let checksum = match is_sealed {
-        true => crc32c::crc32c_append(crc32c::crc32c(&SALT.to_le_bytes()), &sealed),
-        false => 0,
+    let checksum = if is_sealed {
+        crc32c::crc32c_append(crc32c::crc32c(&SALT.to_le_bytes()), &sealed)
+    } else {
+        0
     };
     out.extend(checksum.to_le_bytes());
     out.extend(sealed);
@@ -167,9 +170,10 @@ fn opening(draw: &mut Draw<'_>, out: &mut Vec<u8>) {
     let mut record = vec![0];
     record.extend(1_u32.to_le_bytes());
     for _ in 0..5 {
-        let number = match draw.is_one_in(4) {
-            true => draw.number(),
-            false => u64::from(draw.below(4)),
+        let number = if draw.is_one_in(4) {
+            draw.number()
+        } else {
+            u64::from(draw.below(4))
         };
         record.extend(number.to_le_bytes());
     }
@@ -247,9 +251,10 @@ impl Files for Memory {
     }
 
     fn open(&self, name: &str) -> io::Result<Open> {
-        match self.lock().contains_key(name) {
-            true => Ok(Open(self.clone(), name.into())),
-            false => Err(io::ErrorKind::NotFound.into()),
+        if self.lock().contains_key(name) {
+            Ok(Open(self.clone(), name.into()))
+        } else {
+            Err(io::ErrorKind::NotFound.into())
         }
     }
 

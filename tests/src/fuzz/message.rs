@@ -100,17 +100,20 @@ fn raft(kind: u8, draw: &mut Draw<'_>, view: View<'_>) -> Raft {
             term,
             last: log_id(draw, view),
         },
-        19 => match draw.is_one_in(2) {
-            true => Raft::ReadIndex {
-                term,
-                number: draw.number(),
-            },
-            false => Raft::ReadIndexReply {
-                term,
-                number: draw.number(),
-                index: Index(draw.near(view.commit().0)),
-            },
-        },
+        19 => {
+            if draw.is_one_in(2) {
+                Raft::ReadIndex {
+                    term,
+                    number: draw.number(),
+                }
+            } else {
+                Raft::ReadIndexReply {
+                    term,
+                    number: draw.number(),
+                    index: Index(draw.near(view.commit().0)),
+                }
+            }
+        }
         _ => Raft::VoteReply {
             term,
             granted: true,
@@ -123,13 +126,15 @@ fn append(term: Term, draw: &mut Draw<'_>, view: View<'_>) -> Raft {
     let mut entries = Vec::new();
     let mut last = prev;
     for _ in 0..draw.below(4) {
-        let index = match draw.is_one_in(16) {
-            true => draw.number(),
-            false => last.index.0.saturating_add(1),
+        let index = if draw.is_one_in(16) {
+            draw.number()
+        } else {
+            last.index.0.saturating_add(1)
         };
-        let of_term = match draw.is_one_in(4) {
-            true => draw.near(last.term.0),
-            false => term.0,
+        let of_term = if draw.is_one_in(4) {
+            draw.near(last.term.0)
+        } else {
+            term.0
         };
         let id = LogId {
             term: Term(of_term),
@@ -153,9 +158,10 @@ pub(super) fn log_id(draw: &mut Draw<'_>, view: View<'_>) -> LogId {
     let last = view.last();
     let index = Index(draw.near(last.index.0));
     let own = view.entry(index).map_or(last.term, |entry| entry.id.term);
-    let term = match draw.is_one_in(4) {
-        true => Term(draw.near(own.0)),
-        false => own,
+    let term = if draw.is_one_in(4) {
+        Term(draw.near(own.0))
+    } else {
+        own
     };
     LogId { term, index }
 }
@@ -259,12 +265,13 @@ fn origin(draw: &mut Draw<'_>) -> Origin {
 pub(super) fn reconfigure(draw: &mut Draw<'_>) -> otterkeeper_node::service::command::Reconfigure {
     use otterkeeper_core::members::Change;
     let members = (0..draw.below(3)).map(|_| member(draw)).collect();
-    let change = match draw.is_one_in(2) {
-        true => Change::Replace(members),
-        false => Change::Incremental {
+    let change = if draw.is_one_in(2) {
+        Change::Replace(members)
+    } else {
+        Change::Incremental {
             joining: members,
             leaving: (0..draw.below(3)).map(|_| NodeId(draw.number())).collect(),
-        },
+        }
     };
     let version = draw.is_one_in(4).then(|| Index(draw.number()));
     otterkeeper_node::service::command::Reconfigure { version, change }
@@ -302,13 +309,17 @@ pub(super) fn reconfig(draw: &mut Draw<'_>) -> Reconfig {
 }
 
 fn member(draw: &mut Draw<'_>) -> Member {
-    let id = match draw.is_one_in(16) {
-        true => draw.number(),
-        false => u64::from(draw.below(5)) + 1,
+    let id = if draw.is_one_in(16) {
+        draw.number()
+    } else {
+        u64::from(draw.below(5)) + 1
     };
-    let mut address = |text: &str| match draw.is_one_in(8) {
-        true => String::from(text),
-        false => String::new(),
+    let mut address = |text: &str| {
+        if draw.is_one_in(8) {
+            String::from(text)
+        } else {
+            String::new()
+        }
     };
     let (address, clients) = (address("a:1"), address("a:2"));
     Member {
@@ -346,9 +357,10 @@ pub(super) fn path(draw: &mut Draw<'_>) -> String {
 
 pub(super) fn op(draw: &mut Draw<'_>) -> Op {
     let path = path(draw);
-    let version = match draw.is_one_in(4) {
-        true => draw.number() as i32,
-        false => i32::from(draw.below(3)) - 1,
+    let version = if draw.is_one_in(4) {
+        draw.number() as i32
+    } else {
+        i32::from(draw.below(3)) - 1
     };
     let data = (!draw.is_one_in(8)).then(|| Bytes::copy_from_slice(draw.some()));
     match draw.below(6) {

@@ -107,9 +107,10 @@ impl ModelDisk {
             "parts come in order"
         );
         image.parts.push(part.bytes);
-        match part.last {
-            true => self.files.push(image),
-            false => self.unfinished = Some(image),
+        if part.last {
+            self.files.push(image)
+        } else {
+            self.unfinished = Some(image)
         }
     }
 

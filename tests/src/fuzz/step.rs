@@ -97,9 +97,10 @@ impl Subject {
         if self.node.view().is_halted() {
             self.reboot(draw);
         }
-        let peer = match draw.is_one_in(16) {
-            true => NodeId(draw.number()),
-            false => NodeId(u64::from(draw.below(4)) + 2),
+        let peer = if draw.is_one_in(16) {
+            NodeId(draw.number())
+        } else {
+            NodeId(u64::from(draw.below(4)) + 2)
         };
         let input = match draw.below(24) {
             0 => {
@@ -249,9 +250,10 @@ impl Subject {
             0 | 1 => Request::Connect(Connect {
                 read_only: false,
                 replaces: None,
-                session: match draw.is_one_in(3) {
-                    true => SessionId(draw.number()),
-                    false => self.session.0,
+                session: if draw.is_one_in(3) {
+                    SessionId(draw.number())
+                } else {
+                    self.session.0
                 },
                 password: self.session.1,
                 timeout_ms: draw.number() as u32,

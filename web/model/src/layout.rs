@@ -206,17 +206,19 @@ impl Layout {
         let (a, b) = (self.node(from), self.node(to));
         let step = a.towards(b, ASIDE);
         let (x, y) = (a.y - step.y, step.x - a.x);
-        let crossing = |channel: &Channel| match channel.is_upright {
-            true => (channel.middle.x - a.x) / (b.x - a.x),
-            false => (channel.middle.y - a.y) / (b.y - a.y),
-        };
-        let end = match self.are_apart(from, to) {
-            true => {
-                let parts = self.channels.iter().map(crossing);
-                let first = parts.filter(|part| 0.0 < *part).fold(1.0, f64::min);
-                between(a, b, if first < 1.0 { first } else { 0.5 })
+        let crossing = |channel: &Channel| {
+            if channel.is_upright {
+                (channel.middle.x - a.x) / (b.x - a.x)
+            } else {
+                (channel.middle.y - a.y) / (b.y - a.y)
             }
-            false => b.towards(a, REACH),
+        };
+        let end = if self.are_apart(from, to) {
+            let parts = self.channels.iter().map(crossing);
+            let first = parts.filter(|part| 0.0 < *part).fold(1.0, f64::min);
+            between(a, b, if first < 1.0 { first } else { 0.5 })
+        } else {
+            b.towards(a, REACH)
         };
         (a.towards(b, REACH).plus(x, y), end.plus(x, y))
     }

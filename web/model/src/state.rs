@@ -462,9 +462,10 @@ impl Model {
 
     /// The groups of nodes that the stage draws as islands. Servers do not know enough about each other's links for that.
     pub fn islands(&self) -> Vec<Vec<NodeId>> {
-        match self.shows_live() {
-            true => vec![self.cluster().members()],
-            false => majority::islands(self.cluster()),
+        if self.shows_live() {
+            vec![self.cluster().members()]
+        } else {
+            majority::islands(self.cluster())
         }
     }
 

@@ -153,8 +153,9 @@ pub(crate) fn note_of(place: &str) -> Option<String> {
 
 pub(crate) fn with_note(place: &str, note: &str) -> String {
     let mark = if place.contains('?') { '&' } else { '?' };
-    match note.is_empty() {
-        true => place.to_owned(),
-        false => format!("{place}{mark}note={}", encode_uri_component(note)),
+    if note.is_empty() {
+        place.to_owned()
+    } else {
+        format!("{place}{mark}note={}", encode_uri_component(note))
     }
 }

@@ -95,9 +95,10 @@ pub(crate) fn load(handle: &ModelHandle, bytes: &Uint8Array) -> Option<OpenError
         handle.act(Ui::ExportMenu(false));
         return refused;
     }
-    let read = match SharedRun::FILE < bytes.length() as usize {
-        true => Err(OpenError::TooLong),
-        false => SharedRun::from_file(&bytes.to_vec()),
+    let read = if SharedRun::FILE < bytes.length() as usize {
+        Err(OpenError::TooLong)
+    } else {
+        SharedRun::from_file(&bytes.to_vec())
     };
     let read = read.map_err(|error| match error {
         OpenError::Damaged => OpenError::FileDamaged,

@@ -59,9 +59,10 @@ pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
 
 /// The parts that are drawn rarely. In a fast run their values change with each drawing, and they cost most.
 fn rare(model: &Model) -> &'static [Part] {
-    match model.is_fast() {
-        true => &[Part::Logs, Part::Right],
-        false => &[],
+    if model.is_fast() {
+        &[Part::Logs, Part::Right]
+    } else {
+        &[]
     }
 }
 
@@ -322,9 +323,10 @@ fn timers(model: &Model) {
             .map(|member| left_of(now, member.election_timer.1, longest));
         // The arc shows what is left of the timer.
         let dash = format!("{:.2} 100", left.unwrap_or_default());
-        let visibility = match left.is_some_and(|left| left > 0.0) {
-            true => "visible",
-            false => "hidden",
+        let visibility = if left.is_some_and(|left| left > 0.0) {
+            "visible"
+        } else {
+            "hidden"
         };
         // Setting an attribute invalidates the style even if the value is the same.
         if arc.get_attribute("visibility").as_deref() != Some(visibility) {

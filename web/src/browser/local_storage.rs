@@ -121,9 +121,10 @@ pub(crate) fn keep(handle: &ModelHandle) {
     if place == now || LINK < place.len() || place.is_empty() && is_there {
         return;
     }
-    let place = match place.is_empty() {
-        true => "#/".to_owned(),
-        false => place,
+    let place = if place.is_empty() {
+        "#/".to_owned()
+    } else {
+        place
     };
     let held = handle.clone();
     history::write(&place, head(&place) != head(&now), move || keep(&held));

@@ -19,8 +19,9 @@ pub(super) fn refusal(reply: &JsValue) -> Option<ApiError> {
         return Some(ApiError::NoReply);
     }
     let reply: ErrorReply = from_value(reply.clone()).ok()?;
-    Some(match reply.admins_only {
-        true => ApiError::AdminsOnly,
-        false => ApiError::Other(reply.message),
+    Some(if reply.admins_only {
+        ApiError::AdminsOnly
+    } else {
+        ApiError::Other(reply.message)
     })
 }

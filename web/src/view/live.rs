@@ -111,9 +111,10 @@ fn story(model: &Model, live: &Live) -> Html {
         }
     });
     let lines: Vec<Html> = lines.collect();
-    match lines.is_empty() {
-        true => html! { <p class="empty">{ model.words.get("live-quiet") }</p> },
-        false => html! { <ol>{ lines }</ol> },
+    if lines.is_empty() {
+        html! { <p class="empty">{ model.words.get("live-quiet") }</p> }
+    } else {
+        html! { <ol>{ lines }</ol> }
     }
 }
 

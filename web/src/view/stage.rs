@@ -33,9 +33,10 @@ pub(crate) fn Stage(props: &PanelProps) -> Html {
     let notice = notices::above(&model);
     let has_scenes = model.shows_tree() && !model.course.learning && !model.ui.embedded;
     let scenes = has_scenes.then(|| scenes::chooser(handle, &model));
-    let picture = match model.shows_tree() {
-        true => html! { <tree::TreeStage ..props.clone() /> },
-        false => html! { <RaftStage ..props.clone() /> },
+    let picture = if model.shows_tree() {
+        html! { <tree::TreeStage ..props.clone() /> }
+    } else {
+        html! { <RaftStage ..props.clone() /> }
     };
     html! {
         <div id="stage-frame" class={classes!("stage-frame", model.stage.scissors.then_some("scissors"))}>

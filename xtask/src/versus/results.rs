@@ -114,8 +114,9 @@ fn cell(contestant: &Contestant, name: &str, label: &str) -> String {
     let most = values.iter().copied().fold(0.0, f64::max);
     let middle = median(values);
     let digits = if 0.0 < middle && middle < 10.0 { 2 } else { 0 };
-    match least < most {
-        true => format!("{middle:.digits$} ({least:.digits$} to {most:.digits$})"),
-        false => format!("{middle:.digits$}"),
+    if least < most {
+        format!("{middle:.digits$} ({least:.digits$} to {most:.digits$})")
+    } else {
+        format!("{middle:.digits$}")
     }
 }

@@ -86,9 +86,10 @@ impl Batch {
         let since = *self.since.get_or_insert(now);
         let all = load.waiting + load.under_way;
         let is_after_silence = self.last.done.is_some_and(|done| done + limit < since);
-        self.expected = match is_after_silence {
-            true => all,
-            false => all.max(self.expected),
+        self.expected = if is_after_silence {
+            all
+        } else {
+            all.max(self.expected)
         };
         let due = self.wait_until(since).min(since + limit);
         if (FEW..=MANY).contains(&self.expected) && self.waits(load.waiting, due <= now) {

@@ -81,9 +81,10 @@ impl ConsistencyCheck {
         }
         let mut counts: LiteMap<u64, usize> = LiteMap::new();
         for voter in voters {
-            let digest = match *voter == replica.config.id {
-                true => Some(own),
-                false => self.others.get(voter).and_then(|marks| at(marks, index)),
+            let digest = if *voter == replica.config.id {
+                Some(own)
+            } else {
+                self.others.get(voter).and_then(|marks| at(marks, index))
             };
             if let Some(digest) = digest {
                 *counts.entry(digest).or_default() += 1;

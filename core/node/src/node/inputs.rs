@@ -231,10 +231,13 @@ impl Node {
                     return;
                 }
             },
-            Admin::CancelTransfer => match replica.raft.cancel_transfer(effects) {
-                true => Ok(()),
-                false => Err("no transfer is in progress".into()),
-            },
+            Admin::CancelTransfer => {
+                if replica.raft.cancel_transfer(effects) {
+                    Ok(())
+                } else {
+                    Err("no transfer is in progress".into())
+                }
+            }
         };
         replica.out.push(NodeOutput::Done { tag, result });
     }

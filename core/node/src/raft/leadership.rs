@@ -100,9 +100,10 @@ impl Leadership {
 
     /// When the next heartbeat is due; never without peers.
     pub(super) fn heartbeat_due(&self) -> Time {
-        match self.peers.is_empty() {
-            true => Time::NEVER,
-            false => self.heartbeat_due,
+        if self.peers.is_empty() {
+            Time::NEVER
+        } else {
+            self.heartbeat_due
         }
     }
 

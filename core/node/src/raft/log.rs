@@ -39,10 +39,7 @@ impl Sum {
     fn with(self, entry: &Entry, is_hashed: bool) -> Self {
         Self {
             bytes: self.bytes + entry.encoded_bytes(),
-            hash: match is_hashed {
-                true => hash(self.hash, entry),
-                false => 0,
-            },
+            hash: if is_hashed { hash(self.hash, entry) } else { 0 },
         }
     }
 }

@@ -45,9 +45,10 @@ pub fn stored(list: &[Acl], ids: &[Identity]) -> Result<Vec<Acl>, Error> {
             return Err(Error::InvalidAcl);
         }
     }
-    match stored.is_empty() {
-        true => Err(Error::InvalidAcl),
-        false => Ok(stored),
+    if stored.is_empty() {
+        Err(Error::InvalidAcl)
+    } else {
+        Ok(stored)
     }
 }
 

@@ -383,9 +383,10 @@ fn request(mut fields: Fields) -> Result<Request, String> {
         | OpName::Ephemerals => {
             let latest = fields.read.take() == Some(Consistency::Linearizable);
             let read = read(&mut fields)?;
-            match latest {
-                true => Request::Latest(read),
-                false => Request::Read(read),
+            if latest {
+                Request::Latest(read)
+            } else {
+                Request::Read(read)
             }
         }
         OpName::MultiRead => {

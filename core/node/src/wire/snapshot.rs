@@ -412,9 +412,10 @@ impl Rebuild {
             }
             (ACL, Some(_)) if self.znodes == 0 => {
                 let ((number, list), rest) = take::<(u32, Vec<Acl>)>(bytes)?;
-                match machine.tree.restore_acl(number, &list) {
-                    true => Ok(rest),
-                    false => Err(WireError::Malformed),
+                if machine.tree.restore_acl(number, &list) {
+                    Ok(rest)
+                } else {
+                    Err(WireError::Malformed)
                 }
             }
             (ZNODE | MARKED_ZNODE, Some(_)) => {

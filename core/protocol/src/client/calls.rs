@@ -353,9 +353,10 @@ impl Client {
     pub(super) fn give_up_waiting(&mut self, out: &mut Vec<Output>) {
         self.end_pause();
         for Waiting { id, was_sent, .. } in core::mem::take(&mut self.waiting) {
-            let outcome = match was_sent {
-                true => Outcome::Unknown,
-                false => Outcome::Unsent,
+            let outcome = if was_sent {
+                Outcome::Unknown
+            } else {
+                Outcome::Unsent
             };
             self.tell(Event::Done { id, outcome }, out);
         }

@@ -200,9 +200,10 @@ impl Client {
     /// good for the two thirds of the timeout that servers allow for.
     // See docs/design-rules.md#session-leases.
     pub(super) fn is_sure(&mut self, now: Time, sent: Time, out: &mut Vec<Output>) {
-        let trusted = match self.config.suspends_late {
-            true => self.timeout,
-            false => Span(self.timeout.0 / 3 * 2),
+        let trusted = if self.config.suspends_late {
+            self.timeout
+        } else {
+            Span(self.timeout.0 / 3 * 2)
         };
         self.sure_until = self.sure_until.max(sent + trusted);
         self.pinged = self.pinged.max(sent);

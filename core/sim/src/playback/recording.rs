@@ -334,9 +334,10 @@ impl State {
         });
         if new != old {
             // Between two entries of one term, all are of that term.
-            let first = match old.term == new.term && old.index < new.index {
-                true => old.index.0.max(new.index.0.saturating_sub(ENTRIES)) + 1,
-                false => new.index.0,
+            let first = if old.term == new.term && old.index < new.index {
+                old.index.0.max(new.index.0.saturating_sub(ENTRIES)) + 1
+            } else {
+                new.index.0
             };
             for index in first..=new.index.0 {
                 let before = LogId {

@@ -261,12 +261,13 @@ impl Shrink {
                         fewer.drain(piece);
                         return Some(fewer);
                     }
-                    self.stage = match length < *before {
-                        true => Stage::fewer(length, length),
-                        false => Stage::Calmer {
+                    self.stage = if length < *before {
+                        Stage::fewer(length, length)
+                    } else {
+                        Stage::Calmer {
                             change: 0,
                             changed: false,
-                        },
+                        }
                     };
                 }
                 Stage::Calmer { change, changed } => {
@@ -282,12 +283,13 @@ impl Shrink {
                         *change += 1;
                         continue;
                     }
-                    self.stage = match *changed {
-                        true => Stage::fewer(length, length),
-                        false => Stage::Smaller {
+                    self.stage = if *changed {
+                        Stage::fewer(length, length)
+                    } else {
+                        Stage::Smaller {
                             nodes: FEWEST,
                             slow: false,
-                        },
+                        }
                     };
                 }
                 Stage::Smaller { nodes, slow } => {

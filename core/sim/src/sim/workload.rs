@@ -212,9 +212,10 @@ impl Worker {
     /// Creates, sets or deletes a znode that comes and goes.
     fn toggle(&mut self, mark: String) -> Op {
         let path = format!("/t{}", self.rng.below(TOGGLES));
-        let version = match self.rng.chance(200) {
-            true => self.rng.below(3) as i32,
-            false => -1,
+        let version = if self.rng.chance(200) {
+            self.rng.below(3) as i32
+        } else {
+            -1
         };
         match self.rng.below(100) {
             0..30 => create(path, mark, CreateMode::Persistent),
@@ -226,9 +227,10 @@ impl Worker {
 
     /// Creates a sequential znode.
     fn enqueue(&mut self, mark: String) -> Op {
-        let mode = match self.rng.chance(500) {
-            true => CreateMode::EphemeralSequential,
-            false => CreateMode::PersistentSequential,
+        let mode = if self.rng.chance(500) {
+            CreateMode::EphemeralSequential
+        } else {
+            CreateMode::PersistentSequential
         };
         create(format!("{QUEUE}/{mark}-"), mark, mode)
     }
@@ -271,9 +273,10 @@ impl Worker {
             }
         };
         let read = Read { kind, path, watch };
-        match self.rng.chance(150) {
-            true => Request::Latest(read),
-            false => Request::Read(read),
+        if self.rng.chance(150) {
+            Request::Latest(read)
+        } else {
+            Request::Read(read)
         }
     }
 }

@@ -88,9 +88,10 @@ pub(super) async fn await_verdict(stream: &mut TlsStream<TcpStream>) -> io::Resu
     // Servers send no data before the first request, so this read consumes none.
     let verdict = poll_fn(|cx| {
         let read = Pin::new(&mut *stream).poll_read(cx, &mut ReadBuf::new(&mut [0]));
-        match read.is_pending() && 0 < stream.get_ref().1.tls13_tickets_received() {
-            true => Poll::Ready(Ok(())),
-            false => read,
+        if read.is_pending() && 0 < stream.get_ref().1.tls13_tickets_received() {
+            Poll::Ready(Ok(()))
+        } else {
+            read
         }
     });
     timeout(VERDICT_LIMIT, verdict).await.unwrap_or(Ok(()))

@@ -68,9 +68,10 @@ pub fn certificates(pem: &[u8], file: &Path) -> io::Result<Vec<CertificateDer<'s
 /// If there is none that can be read.
 pub fn private_key(pem: &[u8], file: &Path) -> io::Result<PrivateKeyDer<'static>> {
     let pem = normalised(pem, file)?;
-    let why = match pem.contains("ENCRYPTED") {
-        true => "the key is encrypted: decrypt it with `openssl pkey -in FILE -out NEW`",
-        false => "it contains no private key in PEM format",
+    let why = if pem.contains("ENCRYPTED") {
+        "the key is encrypted: decrypt it with `openssl pkey -in FILE -out NEW`"
+    } else {
+        "it contains no private key in PEM format"
     };
     PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|_| named(file, &why))
 }

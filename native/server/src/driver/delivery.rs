@@ -115,9 +115,10 @@ impl Delivery<'_> {
             while let Some(output) = client.behind.pop_front_if(|output| !is_deferred(output)) {
                 is_open &= deliver(output, client, self.shared, &self.now);
             }
-            match is_open {
-                true => client.sink.flush(),
-                false => drop(self.clients.remove(&conn)),
+            if is_open {
+                client.sink.flush()
+            } else {
+                drop(self.clients.remove(&conn))
             }
         }
     }

@@ -343,9 +343,10 @@ fn candidates(mirror: &Mirror, servers: &BTreeMap<u64, ZooServer>) -> Vec<String
 fn report(mirror: &Mirror, server: &str, obstacles: &[String]) -> io::Result<()> {
     let leads_to = mirror.leads_to.unwrap_or_default();
     let behind = leads_to.saturating_sub(mirror.tree.zxid());
-    let waits = match obstacles.is_empty() {
-        true => String::new(),
-        false => format!("; cannot take over: {}", obstacles.join("; ")),
+    let waits = if obstacles.is_empty() {
+        String::new()
+    } else {
+        format!("; cannot take over: {}", obstacles.join("; "))
     };
     let znodes = mirror.tree.count() - 1;
     say(&format!(

@@ -41,9 +41,10 @@ pub(super) fn probe(sockets: &[SocketAddr], asks: bool) -> State {
             Err(error) => all_refuse &= error.kind() == io::ErrorKind::ConnectionRefused,
         }
     }
-    match all_refuse {
-        true => State::Refused,
-        false => State::Silent,
+    if all_refuse {
+        State::Refused
+    } else {
+        State::Silent
     }
 }
 

@@ -49,9 +49,10 @@ fn read_file(file: impl Read) -> io::Result<Tree> {
     })?;
     let sum = input.sum();
     // A digest may follow, which ZooKeeper compares among its own servers.
-    match input.number()? == u64::from(sum) {
-        true => Ok(tree),
-        false => Err(malformed("an incorrect checksum")),
+    if input.number()? == u64::from(sum) {
+        Ok(tree)
+    } else {
+        Err(malformed("an incorrect checksum"))
     }
 }
 

@@ -41,9 +41,12 @@ impl Turns {
     /// Runs a future to its end. Each of its pieces takes a turn of weight 1.
     pub(crate) async fn run<F: Future>(self: &Rc<Self>, future: F) -> F::Output {
         let mut future = pin!(future);
-        poll_fn(|cx| match self.take(1, cx.waker()) {
-            true => future.as_mut().poll(cx),
-            false => Poll::Pending,
+        poll_fn(|cx| {
+            if self.take(1, cx.waker()) {
+                future.as_mut().poll(cx)
+            } else {
+                Poll::Pending
+            }
         })
         .await
     }

@@ -61,9 +61,10 @@ impl Endpoint {
         Ok(Rc::new(Self {
             tls: Tls::load(&security)?.map(Rc::new),
             protocol: Protocol::Http,
-            port_tls: match security.allows_plain_clients {
-                true => PortTls::Optional,
-                false => PortTls::Required,
+            port_tls: if security.allows_plain_clients {
+                PortTls::Optional
+            } else {
+                PortTls::Required
             },
             security: Arc::new(security),
             turns: Turns::new(HANDSHAKE_STEPS),

@@ -72,9 +72,10 @@ impl AtomicFile {
 }
 
 fn refuse_existing(path: &Path) -> io::Result<()> {
-    match path.exists() {
-        true => Err(ErrorKind::AlreadyExists.into()),
-        false => Ok(()),
+    if path.exists() {
+        Err(ErrorKind::AlreadyExists.into())
+    } else {
+        Ok(())
     }
 }
 

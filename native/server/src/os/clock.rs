@@ -51,9 +51,10 @@ impl Clock {
     /// when it has been set to a time that is far away.
     pub(crate) fn follow(&mut self) -> Option<i64> {
         let steady = steady_time();
-        match steady.saturating_sub(self.steady) < READ_EVERY {
-            true => None,
-            false => self.compare(steady, date()),
+        if steady.saturating_sub(self.steady) < READ_EVERY {
+            None
+        } else {
+            self.compare(steady, date())
         }
     }
 

@@ -59,9 +59,10 @@ impl Peers {
         let is_lower = id < self.own_id();
         for lane in [LaneKind::Control, LaneKind::Bulk] {
             let (peers, peer) = (self.clone(), Rc::clone(peer));
-            match is_lower {
-                true => spawn_local(peers.keep_dialling(id, peer, lane)),
-                false => spawn_local(peers.dial_if_forgotten(id, peer, lane)),
+            if is_lower {
+                spawn_local(peers.keep_dialling(id, peer, lane))
+            } else {
+                spawn_local(peers.dial_if_forgotten(id, peer, lane))
             };
         }
     }

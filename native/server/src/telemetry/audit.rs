@@ -163,9 +163,10 @@ fn write_line(fields: &[(&str, &str)]) {
         let _ = write!(line, "{separator}{key}=");
         // A client's text must not begin another field or line. Some readers end lines at Unicode's separators too.
         for letter in value.chars() {
-            match letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {
-                true => line.extend(letter.escape_unicode()),
-                false => line.push(letter),
+            if letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {
+                line.extend(letter.escape_unicode())
+            } else {
+                line.push(letter)
             }
         }
     }

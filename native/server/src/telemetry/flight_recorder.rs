@@ -94,9 +94,10 @@ impl FlightRecorder {
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage, is_queued: bool) {
         if let Some(recording) = &mut *self.0.borrow_mut() {
             let header = Header::of_message(message);
-            recording.put(&match is_queued {
-                true => What::Sent { to, header },
-                false => What::Dropped { to, header },
+            recording.put(&if is_queued {
+                What::Sent { to, header }
+            } else {
+                What::Dropped { to, header }
             });
         }
     }

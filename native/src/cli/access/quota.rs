@@ -171,9 +171,10 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
     if old.is_none()
         && let Some(other) = found.overlapping().next()
     {
-        let place = match other.len() < path.len() {
-            true => "above",
-            false => "below",
+        let place = if other.len() < path.len() {
+            "above"
+        } else {
+            "below"
         };
         return Err(Failure::Usage(format!(
             "{other} {place} {path} has a quota, and quotas cannot be nested; remove it with `delquota {}`",

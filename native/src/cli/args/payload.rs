@@ -87,21 +87,24 @@ pub(crate) fn contents(file: &Path, input: StandardInput) -> Result<Bytes, Failu
     if is_input {
         refuse_commands(input)?;
     }
-    let name = match is_input {
-        true => "standard input".to_owned(),
-        false => file.display().to_string(),
+    let name = if is_input {
+        "standard input".to_owned()
+    } else {
+        file.display().to_string()
     };
     let mut bytes = Vec::new();
-    let read = match is_input {
-        true => io::stdin().take(LIMIT + 1).read_to_end(&mut bytes),
-        false => File::open(file).and_then(|file| file.take(LIMIT + 1).read_to_end(&mut bytes)),
+    let read = if is_input {
+        io::stdin().take(LIMIT + 1).read_to_end(&mut bytes)
+    } else {
+        File::open(file).and_then(|file| file.take(LIMIT + 1).read_to_end(&mut bytes))
     };
     read.map_err(|error| Failure::Usage(format!("cannot read {name}: {error}")))?;
-    match bytes.len() as u64 <= LIMIT {
-        true => Ok(bytes.into()),
-        false => Err(Failure::Usage(format!(
+    if bytes.len() as u64 <= LIMIT {
+        Ok(bytes.into())
+    } else {
+        Err(Failure::Usage(format!(
             "{name} is larger than {LIMIT} bytes, more than any server accepts for one znode"
-        ))),
+        )))
     }
 }
 

@@ -25,9 +25,10 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     if let Response::Data { data, stat } = read.await? {
         let data = data.unwrap_or_default();
         let text = String::from_utf8_lossy(&data);
-        match args.clients {
-            true => session.print(clients(&text))?,
-            false => session.print(&text)?,
+        if args.clients {
+            session.print(clients(&text))?
+        } else {
+            session.print(&text)?
         }
         if args.stat {
             session.print_stat(&stat)?;
@@ -50,9 +51,10 @@ fn clients(text: &str) -> String {
                 Some(end) => &peers[..=end],
                 None => peers.split(':').next().unwrap_or_default(),
             };
-            addresses.push(match client.contains(':') {
-                true => client.to_owned(),
-                false => format!("{host}:{client}"),
+            addresses.push(if client.contains(':') {
+                client.to_owned()
+            } else {
+                format!("{host}:{client}")
             });
         }
     }

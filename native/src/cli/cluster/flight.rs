@@ -98,9 +98,10 @@ async fn gather(args: &Save) -> (Collection, Vec<(String, String)>) {
 
 /// The answer of one member.
 async fn recording_of(args: &Save, server: &str, with_data: bool) -> anyhow::Result<Vec<u8>> {
-    let path = match with_data {
-        true => "/api/v1/flight?data",
-        false => "/api/v1/flight",
+    let path = if with_data {
+        "/api/v1/flight?data"
+    } else {
+        "/api/v1/flight"
     };
     let users = args.administrator.users();
     let request = stream(

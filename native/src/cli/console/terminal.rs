@@ -44,9 +44,10 @@ impl Write for Stdout {
 
 /// Text for standard error.
 pub(crate) fn for_stderr(text: &str) -> Cow<'_, str> {
-    match io::stderr().is_terminal() {
-        true => escape_lines(text).into(),
-        false => text.into(),
+    if io::stderr().is_terminal() {
+        escape_lines(text).into()
+    } else {
+        text.into()
     }
 }
 

@@ -139,12 +139,11 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     if parents {
         create_parents(session, &op).await?;
     }
-    let (op, reply) = match or_set {
-        true => create_or_set(session, op).await?,
-        false => {
-            let reply = session.client.call(Request::Write(op.clone())).await?;
-            (op, reply)
-        }
+    let (op, reply) = if or_set {
+        create_or_set(session, op).await?
+    } else {
+        let reply = session.client.call(Request::Write(op.clone())).await?;
+        (op, reply)
     };
     match session.changed(&op, &reply) {
         Ok(Response::Created { path, .. }) if quiet => session.print(path)?,

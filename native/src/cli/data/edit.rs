@@ -48,9 +48,10 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let mut draft = Draft::new(&path, text)?;
     let edited = draft.edit().await?;
     // Editors end the last line although the data did not.
-    let edited = match text.ends_with('\n') {
-        true => &*edited,
-        false => edited.strip_suffix('\n').unwrap_or(&edited),
+    let edited = if text.ends_with('\n') {
+        &*edited
+    } else {
+        edited.strip_suffix('\n').unwrap_or(&edited)
     };
     if edited == text {
         errln!("{path} was not changed");

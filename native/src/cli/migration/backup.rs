@@ -67,9 +67,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 
 /// The answer of the first server that gives one. Without any, returns the exit code.
 async fn fetch(args: &Args) -> Result<(&str, Incoming), u8> {
-    let path = match args.old {
-        true => "/api/v1/backup?old",
-        false => "/api/v1/backup",
+    let path = if args.old {
+        "/api/v1/backup?old"
+    } else {
+        "/api/v1/backup"
     };
     let mut reasons = Vec::new();
     for server in &args.administrator.servers.server {

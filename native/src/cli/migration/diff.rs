@@ -76,9 +76,10 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         differ = true;
         session.print_or_json(text, &json!({ "path": name, "what": what }))?;
     }
-    match differ {
-        true => Err(Failure::Reported(1)),
-        false => Ok(()),
+    if differ {
+        Err(Failure::Reported(1))
+    } else {
+        Ok(())
     }
 }
 

@@ -43,12 +43,11 @@ impl ExportFile {
 
     /// Opens the file, or keeps standard input in a temporary one if its name is `-`.
     pub(crate) fn open(file: &Path, input: StandardInput) -> Result<Self, Failure> {
-        let (name, file) = match is_standard(file) {
-            true => {
-                refuse_commands(input)?;
-                ("standard input".to_owned(), kept_input())
-            }
-            false => (file.display().to_string(), File::open(file)),
+        let (name, file) = if is_standard(file) {
+            refuse_commands(input)?;
+            ("standard input".to_owned(), kept_input())
+        } else {
+            (file.display().to_string(), File::open(file))
         };
         match file {
             Ok(file) => Ok(Self { name, file }),

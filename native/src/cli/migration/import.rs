@@ -106,21 +106,21 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let mut tally = Tally {
         ephemeral: import.contents.ephemeral,
         ttls_lost,
-        of_system: match without_system {
-            true => import.contents.of_system,
-            false => 0,
+        of_system: if without_system {
+            import.contents.of_system
+        } else {
+            0
         },
         ..Tally::default()
     };
-    let outcome = match session.is_shell() {
+    let outcome = if session.is_shell() {
         // A signal ends the shell.
-        true => import.carry_out(session, &mut tally).await,
-        false => {
-            let mut signals = Signals::listen();
-            tokio::select! {
-                outcome = import.carry_out(session, &mut tally) => outcome,
-                _ = signals.next() => Err(signals.failure()),
-            }
+        import.carry_out(session, &mut tally).await
+    } else {
+        let mut signals = Signals::listen();
+        tokio::select! {
+            outcome = import.carry_out(session, &mut tally) => outcome,
+            _ = signals.next() => Err(signals.failure()),
         }
     };
     let done = tally.made + tally.overwritten;

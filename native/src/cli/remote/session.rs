@@ -207,9 +207,10 @@ impl<'a> Session<'a> {
         path: &str,
     ) -> Result<(Response, Index), Failure> {
         let read = Read::new(kind, path);
-        let request = match self.remote.reads_old.get() {
-            true => Request::Read(read),
-            false => Request::Latest(read),
+        let request = if self.remote.reads_old.get() {
+            Request::Read(read)
+        } else {
+            Request::Latest(read)
         };
         let Reply { zxid, result } = self.client.call(request).await?;
         let refused = |error| Failure::Refused {
@@ -246,9 +247,10 @@ impl<'a> Session<'a> {
 
     /// Waits for the watch that a request has registered. A shell goes on without waiting.
     pub(crate) async fn await_watch(&mut self, watch: bool) -> Result<(), Failure> {
-        match watch && !self.is_shell {
-            true => self.await_event().await,
-            false => Ok(()),
+        if watch && !self.is_shell {
+            self.await_event().await
+        } else {
+            Ok(())
         }
     }
 
@@ -282,12 +284,13 @@ impl<'a> Session<'a> {
 
     /// A server's error, which is printed already if the output is JSON.
     fn refusal(&self, error: Error, path: &str) -> Failure {
-        match self.remote.is_json() {
-            true => Failure::Answered { error },
-            false => Failure::Refused {
+        if self.remote.is_json() {
+            Failure::Answered { error }
+        } else {
+            Failure::Refused {
                 error,
                 path: path.to_owned(),
-            },
+            }
         }
     }
 

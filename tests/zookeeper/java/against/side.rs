@@ -201,10 +201,7 @@ impl Side {
             .int(hello.timeout_ms)
             .long(session.id)
             .buffer(Some(&session.password));
-        match hello.long {
-            true => jute.bool(false),
-            false => jute,
-        }
+        if hello.long { jute.bool(false) } else { jute }
     }
 
     fn fill(&mut self, slot: usize, frame: Jute, body: &[Piece]) -> Jute {

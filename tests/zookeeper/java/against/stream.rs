@@ -476,9 +476,10 @@ impl Stream {
                     " ".into(),
                 ];
                 let prefix = self.pick(&prefixes);
-                match self.rng.chance(100) {
-                    true => Jute::default().buffer(None),
-                    false => Jute::default().text(prefix.as_bytes()),
+                if self.rng.chance(100) {
+                    Jute::default().buffer(None)
+                } else {
+                    Jute::default().text(prefix.as_bytes())
                 }
             }
             op::PING | op::WHO_AM_I => Jute::default(),
@@ -497,9 +498,10 @@ impl Stream {
     }
 
     fn create_ttl(&mut self) -> Jute {
-        let flags = match self.careful {
-            true => self.pick(&[5, 5, 5, 6, 6]),
-            false => self.pick(&[5, 5, 5, 5, 5, 5, 6, 6, 6, 6, 0, 1, 2, 3, 4, 7, -1]),
+        let flags = if self.careful {
+            self.pick(&[5, 5, 5, 6, 6])
+        } else {
+            self.pick(&[5, 5, 5, 5, 5, 5, 6, 6, 6, 6, 0, 1, 2, 3, 4, 7, -1])
         };
         let ttl = self.pick(&[1_000_000, 0xff_ffff_ffff, 3_600_000, 0, -1, 0x100_0000_0000]);
         // A time is always given with flags that are no TTL mode: without one the request ends ZooKeeper.

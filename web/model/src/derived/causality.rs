@@ -125,9 +125,10 @@ mod tests {
         let mut open = vec![from];
         while let Some(here) = open.pop() {
             for (there, trace) in traces.iter().enumerate() {
-                let (a, b) = match forward {
-                    true => (&traces[here], trace),
-                    false => (trace, &traces[here]),
+                let (a, b) = if forward {
+                    (&traces[here], trace)
+                } else {
+                    (trace, &traces[here])
                 };
                 if !reached[there] && leads(a, b) {
                     reached[there] = true;

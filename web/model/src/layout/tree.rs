@@ -65,27 +65,25 @@ impl TreeLayout {
         let (mut boxes, leaves) = (walk.boxes, walk.leaves as f64);
         let lowest = walk.lowest;
         let count = cards as f64;
-        let (size, card_size, shift) = match is_tall {
-            true => {
-                let height = (lowest + 80.0).max(count * 92.0 + 20.0).max(380.0);
-                (at(390.0, height), at(164.0, 66.0), -164.0)
-            }
-            false => {
-                let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
-                let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
-                // A figure in a page has no height to spare.
-                let least_height = aspect.pick([460.0, 0.0, 0.0, 0.0]);
-                let size = at(width.max(least), (lowest + 250.0).max(least_height));
-                (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
-            }
+        let (size, card_size, shift) = if is_tall {
+            let height = (lowest + 80.0).max(count * 92.0 + 20.0).max(380.0);
+            (at(390.0, height), at(164.0, 66.0), -164.0)
+        } else {
+            let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
+            let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
+            // A figure in a page has no height to spare.
+            let least_height = aspect.pick([460.0, 0.0, 0.0, 0.0]);
+            let size = at(width.max(least), (lowest + 250.0).max(least_height));
+            (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
         };
         let top = -size.y / 2.0 + 50.0;
         let raft = at(if is_tall { -100.0 } else { 0.0 }, top);
         for one in &mut boxes {
             one.middle = one.middle.plus(shift, top);
-            one.parent = match one.parent == Point::default() {
-                true => raft,
-                false => one.parent.plus(shift, top),
+            one.parent = if one.parent == Point::default() {
+                raft
+            } else {
+                one.parent.plus(shift, top)
             };
         }
         let apart = (size.x / count.max(1.0)).min(320.0);
@@ -281,9 +279,10 @@ impl Walk<'_> {
             middle,
             parent: Point::default(),
         });
-        let below = match path.is_empty() {
-            true => Vec::new(),
-            false => self.children(tree, &path, depth + 1),
+        let below = if path.is_empty() {
+            Vec::new()
+        } else {
+            self.children(tree, &path, depth + 1)
         };
         self.leaves = self.leaves.max(before + 1);
         if !self.is_tall {
@@ -325,9 +324,10 @@ pub fn short(name: &str, depth: usize) -> String {
     let slash = if depth == 0 { "/" } else { "" };
     let Some((prefix, number)) = sequence(name) else {
         let is_random = 16 <= name.len() && name.bytes().all(|digit| digit.is_ascii_hexdigit());
-        return match is_random {
-            true => format!("{slash}{}\u{2026}", &name[..4]),
-            false => format!("{slash}{name}"),
+        return if is_random {
+            format!("{slash}{}\u{2026}", &name[..4])
+        } else {
+            format!("{slash}{name}")
         };
     };
     let mut words = prefix.split(|letter: char| !letter.is_alphanumeric());

@@ -102,10 +102,12 @@ impl Znodes {
     }
 
     pub fn rows(&self) -> Vec<Row> {
-        match self.search.query.is_empty() {
-            true if self.is_valid() => self.tree.rows(&self.chosen.path),
-            true => self.tree.rows("/"),
-            false => self.search.rows(),
+        if self.search.query.is_empty() && self.is_valid() {
+            self.tree.rows(&self.chosen.path)
+        } else if self.search.query.is_empty() {
+            self.tree.rows("/")
+        } else {
+            self.search.rows()
         }
     }
 
@@ -186,9 +188,10 @@ impl Znodes {
                     .as_ref()
                     .map_err(|error| self.refusal(*error, &path, more));
                 (self.outcome, self.is_busy) = (Some(outcome.map(|_| "browser-saved")), false);
-                let editor = match path == self.chosen.path {
-                    true => self.chosen.editor.as_mut(),
-                    false => self.drafts.get_mut(&path),
+                let editor = if path == self.chosen.path {
+                    self.chosen.editor.as_mut()
+                } else {
+                    self.drafts.get_mut(&path)
                 };
                 if let (Some(editor), Ok(Response::Stat(stat))) = (editor, &result) {
                     let (data, stat) = (Some(data), *stat);

@@ -175,10 +175,13 @@ impl Model {
                 Intervene::Kill | Intervene::Restart | Intervene::KillOrRestart => {
                     of(if is_up { "kill" } else { "restart" }, target)
                 }
-                Intervene::PauseOrResume => match target.is_some_and(|id| dev.is_paused(id)) {
-                    true => of("resume", target),
-                    false => of("pause", target),
-                },
+                Intervene::PauseOrResume => {
+                    if target.is_some_and(|id| dev.is_paused(id)) {
+                        of("resume", target)
+                    } else {
+                        of("pause", target)
+                    }
+                }
                 Intervene::IsolateOrRejoin => target.map(|id| dev.isolate_or_rejoin(id)),
                 Intervene::SplitNetwork => Some(("split", String::new())),
                 Intervene::Recover | Intervene::HealAll => Some(("heal", String::new())),

@@ -32,15 +32,21 @@ pub fn says(words: &Words, message: &Raft) -> String {
     };
     match message {
         Raft::PreVote { term, last, .. } => asks("says-pre-vote", term, last),
-        Raft::PreVoteReply { granted, term, .. } => match granted {
-            true => words.with("says-pre-vote-yes", &args![term]),
-            false => words.with("says-pre-vote-no", &args![term]),
-        },
+        Raft::PreVoteReply { granted, term, .. } => {
+            if *granted {
+                words.with("says-pre-vote-yes", &args![term])
+            } else {
+                words.with("says-pre-vote-no", &args![term])
+            }
+        }
         Raft::Vote { term, last, .. } => asks("says-vote", term, last),
-        Raft::VoteReply { granted, term, .. } => match granted {
-            true => words.with("says-vote-yes", &args![term]),
-            false => words.with("says-vote-no", &args![term]),
-        },
+        Raft::VoteReply { granted, term, .. } => {
+            if *granted {
+                words.with("says-vote-yes", &args![term])
+            } else {
+                words.with("says-vote-no", &args![term])
+            }
+        }
         Raft::Append {
             prev,
             entries,

@@ -47,15 +47,17 @@ pub(crate) fn unpack(
     };
     let fragment = fragment.to_owned();
     let unpacked = move |bytes: wasm_bindgen::JsValue| {
-        done(match bytes.is_undefined() {
-            true => Err(OpenError::Damaged),
-            false if bytes.is_null() => Err(OpenError::TooLong),
-            false => Ok(swapped(
+        done(if bytes.is_undefined() {
+            Err(OpenError::Damaged)
+        } else if bytes.is_null() {
+            Err(OpenError::TooLong)
+        } else {
+            Ok(swapped(
                 &fragment,
                 "z",
                 "i",
                 &Uint8Array::new(&bytes).to_vec(),
-            )),
+            ))
         });
     };
     js::inflate(&bytes, MOST, &js::once(unpacked));

@@ -19,10 +19,7 @@ pub(crate) fn Elections(props: &PanelProps) -> Html {
     let lines = elections.iter().enumerate().rev().take(SHOWN).map(|(place, election)| {
         // The page came to real nodes after their first election.
         let is_seen = !is_real || 0 < place;
-        let when = match is_real {
-            true => ("elections-ago", ((js_sys::Date::now() as u64).saturating_sub(election.at) / 1_000).to_string()),
-            false => ("elections-at", format!("{}.{}", election.at / 1_000, election.at / 100 % 10)),
-        };
+        let when = if is_real { ("elections-ago", ((js_sys::Date::now() as u64).saturating_sub(election.at) / 1_000).to_string()) } else { ("elections-at", format!("{}.{}", election.at / 1_000, election.at / 100 % 10)) };
         html! {
             <li key={place} class={term_class(election.term.0)}>
                 <b class="term">{ term(election.term.0) }</b><span>{ describe(words, election) }</span>

@@ -200,9 +200,10 @@ fn guessed(model: &Model, progress: &LessonProgress) -> Html {
         return html! {};
     };
     // The outcome begins with the winner.
-    let key = match Some(guess) == progress.moment {
-        true => "lesson-guess-right",
-        false => "lesson-guess-wrong",
+    let key = if Some(guess) == progress.moment {
+        "lesson-guess-right"
+    } else {
+        "lesson-guess-wrong"
     };
     html! { <b data-testid="guessed">{ model.words.with(key, &args![guess = guess.0]) }{ " " }</b> }
 }

@@ -222,13 +222,14 @@ fn rehearse(props: &PanelProps, live: &Live) -> Html {
     );
     let list =
         |ids: RangeInclusive<usize>| ids.map(|id| id.to_string()).collect::<Vec<_>>().join(",");
-    let script = match voters < nodes {
-        true => format!(
+    let script = if voters < nodes {
+        format!(
             "members leader to {} learners {}",
             list(1..=voters),
             list(voters + 1..=nodes)
-        ),
-        false => String::new(),
+        )
+    } else {
+        String::new()
     };
     button(
         &props.handle,

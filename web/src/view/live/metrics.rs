@@ -58,13 +58,17 @@ fn Plot(props: &PlotProps) -> Html {
     let (chart, chosen) = (&props.chart, use_state_eq(|| None::<usize>));
     let last = chart.len - 1;
     let place = chosen.unwrap_or(last).min(last);
-    let say = |value: f64| match props.is_bytes {
-        true => bytes(value as u64),
-        false if value < 100.0 => format!("{value:.2}")
-            .trim_end_matches('0')
-            .trim_end_matches('.')
-            .to_owned(),
-        false => format!("{value:.0}"),
+    let say = |value: f64| {
+        if props.is_bytes {
+            bytes(value as u64)
+        } else if value < 100.0 {
+            format!("{value:.2}")
+                .trim_end_matches('0')
+                .trim_end_matches('.')
+                .to_owned()
+        } else {
+            format!("{value:.0}")
+        }
     };
     let (mut lines, mut legend) = (Vec::new(), Vec::new());
     for (turn, (id, values)) in chart.series.iter().enumerate() {

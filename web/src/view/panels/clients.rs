@@ -75,9 +75,10 @@ fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
         .0
         .saturating_sub(model.cluster().now().since(client.heard).0);
     let part = left as f64 * 100.0 / client.timeout.0.max(1) as f64;
-    let state = match client.repeat {
-        true => format!("{state}, {}", words.get("clients-repeats")),
-        false => state,
+    let state = if client.repeat {
+        format!("{state}, {}", words.get("clients-repeats"))
+    } else {
+        state
     };
     html! {
         <div key={client.id.0} class={classes!("card", on.then_some("on"))} data-testid={format!("client-{}", wording::client_hook(client.id))}>

@@ -65,7 +65,7 @@ pub(crate) fn History(props: &PanelProps) -> Html {
                 html! { <p class="empty">{ words.get("history-none") }</p> }
             } else {
                 let callers = groups::callers(&model, &all);
-                let some = match callers.len() == all.len() { true => bars, false => newest(&model, &callers) };
+                let some = if callers.len() == all.len() { bars } else { newest(&model, &callers) };
                 let shown = groups::shown(&model, &some);
                 html! { <>{ groups::buttons(props, &model, &all, &some, shown.len()) }{ chart::chart(props, &model, &shown) }{ list(props, &model, &shown) }</> }
             } }

@@ -56,9 +56,10 @@ fn node(props: &PanelProps, model: &Model, id: NodeId) -> Html {
             </>
         };
     };
-    let hint = match member.halted {
-        true => Some("halted-hint"),
-        false => cluster.is_paused(id).then_some("paused-hint"),
+    let hint = if member.halted {
+        Some("halted-hint")
+    } else {
+        cluster.is_paused(id).then_some("paused-hint")
     };
     let hint = hint.map(|hint| html! { <p class="quote">{ words.get(hint) }</p> });
     let frozen = disk.is_some_and(|disk| disk.frozen);
@@ -320,10 +321,12 @@ fn link(props: &PanelProps, model: &Model, from: NodeId, to: NodeId) -> Html {
     let up = is_up(cluster, from, to);
     let mut list = Vec::new();
     if let Some(link) = cluster.link(from, to) {
-        let state = match link.up {
-            _ if link.clogged => "link-clogged",
-            true => "stage-link-up",
-            false => "stage-link-cut",
+        let state = if link.clogged {
+            "link-clogged"
+        } else if link.up {
+            "stage-link-up"
+        } else {
+            "stage-link-cut"
         };
         let (min, max) = (link.profile.delay_min, link.profile.delay_max);
         let delay = args![min = min.as_ms(), max = max.as_ms()];

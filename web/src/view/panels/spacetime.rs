@@ -59,9 +59,10 @@ pub(crate) fn SpaceTime(props: &PanelProps) -> Html {
         } else {
             across
         };
-        handle.act(match event.ctrl_key() {
-            true => Lanes::Zoom(by.signum() as i32),
-            false => Lanes::Pan((by.clamp(-300.0, 300.0) / 2.0) as i64),
+        handle.act(if event.ctrl_key() {
+            Lanes::Zoom(by.signum() as i32)
+        } else {
+            Lanes::Pan((by.clamp(-300.0, 300.0) / 2.0) as i64)
         });
     });
     let button = |id: &'static str, path: &'static str, action: Lanes| {
@@ -227,9 +228,10 @@ fn picked(model: &Model, (width, height): (f64, f64), (x, y): (f64, f64)) -> Act
 /// Selects a message at a moment at which it was under way. With the lens the moment stays, because it shows
 /// both causes and effects.
 fn go(model: &Model, diagram: &Diagram, trace: &MessageTrace) -> Action {
-    match trace.event == 0 || model.diagram.lens {
-        true => Ui::Select(Some(Selection::Message(trace.flight))).into(),
-        false => Travel::ToFlight(trace.flight, Span(diagram.middle(trace))).into(),
+    if trace.event == 0 || model.diagram.lens {
+        Ui::Select(Some(Selection::Message(trace.flight))).into()
+    } else {
+        Travel::ToFlight(trace.flight, Span(diagram.middle(trace))).into()
     }
 }
 
@@ -453,10 +455,12 @@ impl Pen {
         } else {
             "--brand"
         };
-        let width = match selected {
-            true => 3.5,
-            false if has("beat") || has("small") => 0.9,
-            false => 1.6,
+        let width = if selected {
+            3.5
+        } else if has("beat") || has("small") {
+            0.9
+        } else {
+            1.6
         };
         let dash: &[f64] = if has("reply") { &[4.0, 3.0] } else { &[] };
         if trace.event == 0 {

@@ -67,9 +67,10 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
 fn Link(link: &LinkProps) -> Html {
     let model = link.handle.read();
     let (words, (a, b)) = (&model.words, link.ends);
-    let (state, name) = match link.is_up {
-        true => ("up", "stage-link-up"),
-        false => ("cut", "stage-link-cut"),
+    let (state, name) = if link.is_up {
+        ("up", "stage-link-up")
+    } else {
+        ("cut", "stage-link-cut")
     };
     let names = args![from = link.from.0, to = link.to.0, state = words.get(name)];
     let label = words.with("stage-link", &names);

@@ -153,9 +153,10 @@ fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
     let cluster = model.cluster();
 
     let is_up = cluster.member(id).is_some();
-    let isolate = match cluster.is_isolated(id) {
-        true => "tool-rejoin",
-        false => "tool-isolate",
+    let isolate = if cluster.is_isolated(id) {
+        "tool-rejoin"
+    } else {
+        "tool-isolate"
     };
     let isolate = entry("isolate", "I", isolate, Intervene::IsolateOrRejoin);
     let everything = entry("inspect", "", "menu-inspect", Ui::Tab(Tab::Inspect));
@@ -164,13 +165,15 @@ fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
         let restart = entry("restart", "K", "tool-restart", Intervene::Restart);
         return (vec![restart, isolate], vec![wipe, everything]);
     }
-    let pause = match cluster.is_paused(id) {
-        true => "tool-resume",
-        false => "tool-pause",
+    let pause = if cluster.is_paused(id) {
+        "tool-resume"
+    } else {
+        "tool-pause"
     };
-    let disk = match cluster.disk(id).is_some_and(|disk| disk.frozen) {
-        true => "tool-thaw",
-        false => "tool-freeze",
+    let disk = if cluster.disk(id).is_some_and(|disk| disk.frozen) {
+        "tool-thaw"
+    } else {
+        "tool-freeze"
     };
     let first = vec![
         entry("kill", "K", "tool-kill", Intervene::Kill),

@@ -114,9 +114,10 @@ impl OtterProps {
             commit: member.map_or(0, |member| member.commit.0),
             applied: member.map_or(0, |member| member.applied.0),
             // The data of real servers is none of the stage's business.
-            held: match is_watched {
-                true => member.map(|member| format!("#{}", member.commit)),
-                false => model.held_by(id),
+            held: if is_watched {
+                member.map(|member| format!("#{}", member.commit))
+            } else {
+                model.held_by(id)
             },
             holds_index: is_watched,
             is_detailed: model.ui.more,
@@ -223,9 +224,10 @@ pub(crate) fn head(form: &str, is_outdated: bool) -> Html {
         }
         _ => html! { <path class="eyes" d="M-12.500-3.500h.01M12.500-3.500h.01" /> },
     };
-    let mouth = match form == "down" || is_outdated {
-        true => "M0 7v3M-4.500 13.500q4.500-5.500 9 0",
-        false => "M-7 10.500Q-2.500 14 0 7.500q2.500 6.500 7 3",
+    let mouth = if form == "down" || is_outdated {
+        "M0 7v3M-4.500 13.500q4.500-5.500 9 0"
+    } else {
+        "M-7 10.500Q-2.500 14 0 7.500q2.500 6.500 7 3"
     };
     let crown = (form == "leader").then(|| html! {
         <g transform={is_outdated.then_some("rotate(-30) translate(0 -3)")}><path class="crown" d="M-13-17l-4-19 10 8 7-13 7 13 10-8-4 19q-13-3-26 0z" /></g>
@@ -254,12 +256,13 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
     let held = held
         .map(|held| html! { <>{ plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }</> });
     let role = otter.role;
-    let state = otter
-        .is_running()
-        .then(|| match otter.is_small || !otter.has_tag {
-            true => format!("t{}", otter.term),
-            false => words.with("term", &args![term = otter.term]),
-        });
+    let state = otter.is_running().then(|| {
+        if otter.is_small || !otter.has_tag {
+            format!("t{}", otter.term)
+        } else {
+            words.with("term", &args![term = otter.term])
+        }
+    });
     // Most otters are followers, so that word is the one to go.
     let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
     let tag = if otter.has_tag {

@@ -83,10 +83,12 @@ pub(super) fn listeners(
             return;
         };
         let layout = held.read().layout();
-        match DRAG < (to.x - from.x).hypot(to.y - from.y) {
-            false => held.act(Ui::Select(None)),
-            true if event.shift_key() => held.act(Ui::SelectNodes(between(&layout, *from, to))),
-            true => held.act(Intervene::Cut(crossed(&layout, &points, event.alt_key()))),
+        if (to.x - from.x).hypot(to.y - from.y) <= DRAG {
+            held.act(Ui::Select(None))
+        } else if event.shift_key() {
+            held.act(Ui::SelectNodes(between(&layout, *from, to)))
+        } else {
+            held.act(Intervene::Cut(crossed(&layout, &points, event.alt_key())))
         }
     };
     [
@@ -127,9 +129,10 @@ fn point(size: Point, event: &PointerEvent) -> Option<Point> {
 
 fn draw(points: &[Point]) {
     let points = Vec::from_iter(points.iter().map(|point| point.pair()));
-    let path = match points.is_empty() {
-        true => String::new(),
-        false => format!("M{}", points.join("L")),
+    let path = if points.is_empty() {
+        String::new()
+    } else {
+        format!("M{}", points.join("L"))
     };
     if let Some(stroke) = element("stroke") {
         let _ = stroke.set_attribute("d", &path);

@@ -114,9 +114,10 @@ pub(super) fn Logs(raft: &LogsProps) -> Html {
 /// Three ever deeper bands of winding water.
 fn channel(channel: &Channel) -> Html {
     // The round end must not reach the headline, and water across the stage has no ends in sight.
-    let (start, length) = match channel.is_upright {
-        true => (channel.width / 2.0 - channel.length / 2.0, channel.length),
-        false => (-channel.length, channel.length * 2.0),
+    let (start, length) = if channel.is_upright {
+        (channel.width / 2.0 - channel.length / 2.0, channel.length)
+    } else {
+        (-channel.length, channel.length * 2.0)
     };
     let (bend, wave) = (channel.width / 7.0, length / 4.0);
     let d = format!("M0 {start:.0}q{bend:.0} {:.0} 0 {wave:.0}", wave / 2.0)

@@ -122,9 +122,10 @@ impl Inheritance {
             &mut self.state,
             self.waits && !Flaw::RestoreServesAtOnce.is(flaw),
         );
-        let index = match Flaw::RestoreRepeatsZxids.is(flaw) {
-            false => first_index(self.last.index, self.stamp, now),
-            true => Index(self.last.index.0 + (1 << 40)),
+        let index = if !Flaw::RestoreRepeatsZxids.is(flaw) {
+            first_index(self.last.index, self.stamp, now)
+        } else {
+            Index(self.last.index.0 + (1 << 40))
         };
         let meta = SnapshotMeta {
             last: LogId {

@@ -311,8 +311,9 @@ fn leadership(replica: &Replica) -> Option<(Term, NodeId)> {
 fn window(replica: &Replica) -> u64 {
     let members = replica.raft.configuration().members().len().max(1) as u64;
     let share = replica.config.uncommitted_bytes / members;
-    match replica.config.has(Flaw::NoWriteWindow) {
-        false => share.min(replica.config.inflight_bytes),
-        true => u64::MAX,
+    if !replica.config.has(Flaw::NoWriteWindow) {
+        share.min(replica.config.inflight_bytes)
+    } else {
+        u64::MAX
     }
 }

@@ -169,9 +169,10 @@ impl Clients {
                 && replica.accepts(&client.ids)
                 && replica.machine.may_reconfigure(client.ids.all())
         });
-        match may {
-            true => replica.machine.members().new_members(request),
-            false => Vec::new(),
+        if may {
+            replica.machine.members().new_members(request)
+        } else {
+            Vec::new()
         }
     }
 

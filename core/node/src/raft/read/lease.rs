@@ -30,12 +30,13 @@ pub(in crate::raft) struct Promise {
 impl Promise {
     /// The promise given at `now`; an empty one if leases are off.
     fn given(config: &RaftConfig, to: Option<NodeId>, now: Time) -> Self {
-        match config.lease_reads {
-            true => Self {
+        if config.lease_reads {
+            Self {
                 to,
                 until: now + config.election_min,
-            },
-            false => Self::default(),
+            }
+        } else {
+            Self::default()
         }
     }
 }

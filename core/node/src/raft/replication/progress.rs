@@ -165,9 +165,10 @@ impl Progress {
     /// Notes that clients of the peer wait for the commit of this entry.
     pub(in crate::raft) fn awaits(&mut self, index: Index) {
         let (first, last) = &mut self.awaited;
-        *first = match *last <= self.sent_commit {
-            true => index,
-            false => index.min(*first),
+        *first = if *last <= self.sent_commit {
+            index
+        } else {
+            index.min(*first)
         };
         *last = index.max(*last);
     }
@@ -198,9 +199,10 @@ impl Progress {
     /// because the next ones say it too. A peer in reserve gets the committed entries themselves at
     /// that time.
     pub(in crate::raft) fn commit_due(&self, commit: Index, config: &RaftConfig) -> Time {
-        let known = match self.is_in_reserve && self.room(config).is_some() {
-            true => commit,
-            false => commit.min(self.next.prev()),
+        let known = if self.is_in_reserve && self.room(config).is_some() {
+            commit
+        } else {
+            commit.min(self.next.prev())
         };
         if !matches!(self.stream, Stream::Replicate(_)) || known <= self.sent_commit {
             return Time::NEVER;

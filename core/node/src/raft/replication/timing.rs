@@ -99,9 +99,10 @@ impl Timing {
 
     /// Begins the next race: a longer one if the reserve did not pay, and else a shorter one.
     pub(in crate::raft) fn begin_race(&mut self, now: Time) {
-        let doublings = match self.is_slower() {
-            true => DOUBLINGS.min(self.doublings + 1),
-            false => self.doublings.saturating_sub(1),
+        let doublings = if self.is_slower() {
+            DOUBLINGS.min(self.doublings + 1)
+        } else {
+            self.doublings.saturating_sub(1)
         };
         *self = Self {
             since: now,

@@ -74,9 +74,10 @@ impl Chaos {
             return;
         }
         // Mostly in order.
-        let at = match self.rng.chance(700) {
-            true => 0,
-            false => self.rng.below(count),
+        let at = if self.rng.chance(700) {
+            0
+        } else {
+            self.rng.below(count)
         };
         let repeated = self.rng.chance(30);
         let Some((from, to, message)) = self.net.wire.remove(at as usize) else {
@@ -211,9 +212,10 @@ impl Chaos {
         }
         let commits = self.net.commits();
         let last = *self.committed.keys().next_back().unwrap_or(&0);
-        match proposed == 3 && commits.iter().all(|commit| *commit == last) {
-            true => Ok(()),
-            false => Err(alloc::format!("no agreement: {commits:?} of {last}")),
+        if proposed == 3 && commits.iter().all(|commit| *commit == last) {
+            Ok(())
+        } else {
+            Err(alloc::format!("no agreement: {commits:?} of {last}"))
         }
     }
 

@@ -56,9 +56,10 @@ impl Machine {
         if !self.sessions.take_ticket(origin) {
             return Applied::Nothing;
         }
-        let result = match self.mirror_version() == Some(request.version) {
-            true => Ok(()),
-            false => Err(Error::BadVersion),
+        let result = if self.mirror_version() == Some(request.version) {
+            Ok(())
+        } else {
+            Err(Error::BadVersion)
         };
         if result.is_ok() {
             for change in &request.changes {

@@ -103,9 +103,10 @@ impl Lifetime {
 
 impl Facts {
     pub(crate) const fn lifetime(&self) -> Lifetime {
-        match self.has_ttl_like_session {
-            true => Lifetime::Ephemeral(self.owner),
-            false => Lifetime::of(self.owner),
+        if self.has_ttl_like_session {
+            Lifetime::Ephemeral(self.owner)
+        } else {
+            Lifetime::of(self.owner)
         }
     }
 

@@ -171,9 +171,10 @@ impl Writer for Perfetto {
                 why,
                 ..
             } => {
-                let process = match self.left(*flight) {
-                    true => self.process(*to),
-                    false => self.process(*from),
+                let process = if self.left(*flight) {
+                    self.process(*to)
+                } else {
+                    self.process(*from)
                 };
                 let text = format!("lost ({why:?}): {}", packet_body(carried));
                 self.instant(&text, process, MESSAGES, at);

@@ -130,9 +130,10 @@ impl<'a> FaultPhase<'a> {
             };
             let home = self.pick(self.voters.clone());
             self.open_clients(home, home)?;
-            match restores {
-                true => self.restore()?,
-                false => self.recover()?,
+            if restores {
+                self.restore()?
+            } else {
+                self.recover()?
             }
             *plan += ", then lost disks";
             return self.lose_disks();

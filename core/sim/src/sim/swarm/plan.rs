@@ -131,9 +131,10 @@ impl Families {
         Faults {
             every: Span::from_ms(rng.between(200, 1_500)),
             // In some runs faults outlast sessions.
-            repair: match rng.chance(200) {
-                true => Span::from_ms(rng.between(4_000, 8_000)),
-                false => Span::from_ms(rng.between(200, 2_000)),
+            repair: if rng.chance(200) {
+                Span::from_ms(rng.between(4_000, 8_000))
+            } else {
+                Span::from_ms(rng.between(200, 2_000))
             },
             crash: weight(self.crashes, 6),
             crash_all: weight(self.crashes, 1),

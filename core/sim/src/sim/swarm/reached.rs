@@ -355,9 +355,10 @@ pub(super) fn count(sim: &mut Sim, gathered: &mut Gathered) {
                     match &reply.result {
                         Ok(Response::Multi(_)) if gathered.reading.remove(&call) => {}
                         Ok(Response::Watching { complete }) if gathered.resuming.remove(&call) => {
-                            match complete {
-                                true => reached.watches_resumed += 1,
-                                false => reached.watches_resumed_in_part += 1,
+                            if *complete {
+                                reached.watches_resumed += 1
+                            } else {
+                                reached.watches_resumed_in_part += 1
                             }
                         }
                         _ => reached.answer(reply),

@@ -46,9 +46,10 @@ impl Sim {
     /// the time, because clients do not keep all of their calls.
     #[must_use]
     pub fn verdict(&self) -> Judgement {
-        match self.clients.values().all(Client::has_unjudged) {
-            true => self.judge.verdict(&unjudged(&self.clients)),
-            false => self.judge.verdict_of_some(),
+        if self.clients.values().all(Client::has_unjudged) {
+            self.judge.verdict(&unjudged(&self.clients))
+        } else {
+            self.judge.verdict_of_some()
         }
     }
 

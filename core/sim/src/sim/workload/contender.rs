@@ -150,9 +150,10 @@ impl Contender {
             Task::Unlock => self.token.is_some(),
             Task::Write => true,
         };
-        match has_work && self.pending.is_empty() {
-            true => self.acts_at,
-            false => Time::NEVER,
+        if has_work && self.pending.is_empty() {
+            self.acts_at
+        } else {
+            Time::NEVER
         }
     }
 
@@ -265,17 +266,18 @@ impl Contender {
         world.ledger.sessions.extend(is_new.then_some(session));
         (self.session, self.is_connected) = ((session, password), true);
         if self.library == Library::Java {
-            let watch = match is_new {
-                true => Request::AddWatch {
+            let watch = if is_new {
+                Request::AddWatch {
                     path: BEAT.into(),
                     mode: WatchMode::Persistent,
                     since: None,
-                },
-                false => Request::SetWatches(SetWatches {
+                }
+            } else {
+                Request::SetWatches(SetWatches {
                     zxid: self.last_zxid,
                     persistent: Vec::from([BEAT.into()]),
                     ..SetWatches::default()
-                }),
+                })
             };
             self.send(world, watch);
         }

@@ -106,9 +106,10 @@ impl Service {
             let ttl = CreateMode::Ttl {
                 ms: rng.between(TTL_MS.0, TTL_MS.1),
             };
-            let mode = match rng.chance(500) {
-                true => CreateMode::Container,
-                false => ttl,
+            let mode = if rng.chance(500) {
+                CreateMode::Container
+            } else {
+                ttl
             };
             return Request::Write(create(format!("{EXPIRABLES}/{mark}"), mark, mode));
         }
@@ -206,9 +207,10 @@ pub(super) fn guard(rng: &mut Rng, mark: &str) -> Vec<Acl> {
     // This entry permits nothing, and is shown with the list.
     let mut list = vec![entry(0, "sasl", mark.into())];
     for user in 0..USERS {
-        let perms = match user == owner {
-            true => Acl::ALL,
-            false => rng.below(u64::from(Acl::ALL) + 1) as u32,
+        let perms = if user == owner {
+            Acl::ALL
+        } else {
+            rng.below(u64::from(Acl::ALL) + 1) as u32
         };
         list.push(entry(perms, "digest", digest_id(&proof(user))));
     }

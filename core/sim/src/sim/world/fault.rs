@@ -192,9 +192,10 @@ impl Nemesis {
         self.repairs = rest;
         let mut interventions: Vec<SimAction> = due.into_iter().map(|(_, one)| one).collect();
         if self.on && self.next <= now {
-            let every = match self.rng.chance(HASTY_PER_MILLE) {
-                true => Span(self.faults.every.0 / 10),
-                false => self.faults.every,
+            let every = if self.rng.chance(HASTY_PER_MILLE) {
+                Span(self.faults.every.0 / 10)
+            } else {
+                self.faults.every
             };
             self.next = now + self.about(every);
             interventions.extend(self.fault(now, aim));

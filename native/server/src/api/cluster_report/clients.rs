@@ -102,21 +102,21 @@ pub(crate) async fn sessions(
     let limit = filter.limit;
     let asked = member.map_or_else(|| members(peers), |member| vec![member]);
     // Without such a filter, sessions whose clients are away are listed too.
-    let mut found = match member.is_none() && filter.address.is_none() && !plain {
-        true => {
-            let (after, limit) = (filter.after, filter.limit);
-            search(peers, move |present| present.replicated(after, limit)).await
-        }
-        false => None,
+    let mut found = if member.is_none() && filter.address.is_none() && !plain {
+        let (after, limit) = (filter.after, filter.limit);
+        search(peers, move |present| present.replicated(after, limit)).await
+    } else {
+        None
     }
     .unwrap_or_default();
     let mut more = found.more;
     let all = found.items.drain(..);
     let mut all: BTreeMap<u64, (Session, Option<NodeId>)> =
         all.map(|session| (session.id, (session, None))).collect();
-    let question = match plain {
-        true => Question::Plain(filter),
-        false => Question::Sessions(filter),
+    let question = if plain {
+        Question::Plain(filter)
+    } else {
+        Question::Sessions(filter)
     };
     let (parts, missing) = ask_all(peers, asked, &question).await;
     let mut plain_members = BTreeSet::new();

@@ -141,9 +141,10 @@ pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
 }
 
 pub(crate) fn state_without_node(peers: &Peers) -> State {
-    match peers.lifecycle().is_joining() {
-        true => State::Joining,
-        false => State::Forming,
+    if peers.lifecycle().is_joining() {
+        State::Joining
+    } else {
+        State::Forming
     }
 }
 

@@ -205,13 +205,14 @@ impl Survey {
         {
             return shown(member, answer.clone(), Some(since.elapsed()));
         }
-        let why = match is_connected {
-            true => format!("member {} is connected but not responding", member.id),
-            false => format!(
+        let why = if is_connected {
+            format!("member {} is connected but not responding", member.id)
+        } else {
+            format!(
                 "there is no connection from member {} to member {}",
                 self.peers.own_id(),
                 member.id
-            ),
+            )
         };
         let answer = Answer {
             state: State::Unreachable,
@@ -261,9 +262,10 @@ impl Asked {
             return;
         };
         let soon = Instant::now() + REPLY_TIMEOUT;
-        let until = match is_known {
-            true => soon,
-            false => soon.max(since + FIRST_REPLY_TIMEOUT),
+        let until = if is_known {
+            soon
+        } else {
+            soon.max(since + FIRST_REPLY_TIMEOUT)
         };
         // A question without an answer stays open, and the next look finds what comes meanwhile.
         let Ok(answer) = timeout_at(until.into(), open).await else {

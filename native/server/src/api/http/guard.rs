@@ -40,9 +40,10 @@ pub(super) async fn check(
         return (StatusCode::BAD_REQUEST, format!("{why}\n")).into_response();
     }
     let Some(access) = access else {
-        return match Access::has_route(route) {
-            true => wrong_method(request).await.into_response(),
-            false => undeclared(route).into_response(),
+        return if Access::has_route(route) {
+            wrong_method(request).await.into_response()
+        } else {
+            undeclared(route).into_response()
         };
     };
     let is_audited = matches!(access, Access::Administration | Access::Everything);
@@ -135,9 +136,10 @@ fn admit(
     let needs = security.client_certificates == ClientCertificates::Need
         && proof.binding.is_some()
         && !matches!(access, Some(Access::Peer | Access::Health));
-    match needs && proof.subject.is_none() && !proof.is_member {
-        true => Err("this port requires a client certificate: pass --tls-cert on the command line"),
-        false => Ok(()),
+    if needs && proof.subject.is_none() && !proof.is_member {
+        Err("this port requires a client certificate: pass --tls-cert on the command line")
+    } else {
+        Ok(())
     }
 }
 
@@ -227,9 +229,10 @@ pub(super) struct Clearance {
 impl Clearance {
     /// Checks that the request may have all of this state, which can be newer than the one that the guard saw.
     pub(super) fn covers(self, machine: &Machine) -> Result<(), Refusal> {
-        match self.ignores_acls || machine.hides_nothing() {
-            true => Ok(()),
-            false => Err(only_administrators()),
+        if self.ignores_acls || machine.hides_nothing() {
+            Ok(())
+        } else {
+            Err(only_administrators())
         }
     }
 }

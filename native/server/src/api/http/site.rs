@@ -173,9 +173,10 @@ pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
 fn not_formed(site: &Site) -> String {
     let waits_for = site.peers.lifecycle().waits_for();
     let what = waits_for.unwrap_or_else(|| "the cluster is about to be formed".to_owned());
-    match site.peers.lifecycle().is_joining() {
-        true => what,
-        false => format!("the cluster has not been formed yet: {what}"),
+    if site.peers.lifecycle().is_joining() {
+        what
+    } else {
+        format!("the cluster has not been formed yet: {what}")
     }
 }
 

@@ -136,9 +136,10 @@ impl Peers {
         for peer in peers.iter().filter(answers) {
             counted.connected += 1;
             if peer.state == PeerState::Replicate {
-                match voters.contains(&peer.id) {
-                    true => counted.followers += 1,
-                    false => counted.observers += 1,
+                if voters.contains(&peer.id) {
+                    counted.followers += 1
+                } else {
+                    counted.observers += 1
                 }
             }
         }
@@ -158,15 +159,19 @@ pub(crate) fn directory_bytes(data: &str) -> (u64, u64) {
     let list = |path: &Path| std::fs::read_dir(path).into_iter().flatten().flatten();
     // The log and the snapshots are in directories of their own.
     let top = list(Path::new(data));
-    let files = top.flat_map(|entry| match entry.path().is_dir() {
-        true => list(&entry.path()).collect(),
-        false => vec![entry],
+    let files = top.flat_map(|entry| {
+        if entry.path().is_dir() {
+            list(&entry.path()).collect()
+        } else {
+            vec![entry]
+        }
     });
     files.fold((0, 0), |(snapshots, log), file| {
         let bytes = file.metadata().map_or(0, |metadata| metadata.len());
-        match file.path().extension().is_some_and(|end| end == "snap") {
-            true => (snapshots + bytes, log),
-            false => (snapshots, log + bytes),
+        if file.path().extension().is_some_and(|end| end == "snap") {
+            (snapshots + bytes, log)
+        } else {
+            (snapshots, log + bytes)
         }
     })
 }

@@ -641,9 +641,10 @@ impl Connection {
             }
             Err(refusal) => {
                 // Only an unknown operation closes the connection.
-                let (op, close) = match refusal.close {
-                    true => (op::ERROR, Some(CloseReason::Refused)),
-                    false => (op, None),
+                let (op, close) = if refusal.close {
+                    (op::ERROR, Some(CloseReason::Refused))
+                } else {
+                    (op, None)
                 };
                 self.answer(id, xid, op, encode::refusal(refusal.code), close);
             }

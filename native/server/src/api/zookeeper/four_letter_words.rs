@@ -55,9 +55,10 @@ impl Allowed {
     #[must_use]
     pub fn parse(list: &str) -> Self {
         let listed = || list.split(',').map(str::trim);
-        let words = match listed().any(|word| word == "*") {
-            true => ALL.to_vec(),
-            false => listed().collect(),
+        let words = if listed().any(|word| word == "*") {
+            ALL.to_vec()
+        } else {
+            listed().collect()
         };
         let mut allowed = Self::of(&words);
         allowed.add("srvr");

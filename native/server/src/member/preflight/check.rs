@@ -123,14 +123,17 @@ fn data(path: &Path) -> anyhow::Result<()> {
     directory(path)?;
     for entry in fs::read_dir(path)? {
         let path = entry?.path();
-        match path.is_dir() {
-            true if path.ends_with("lost+found") => {}
-            true => data(&path)?,
-            false => match permits(&path, AccessFlags::R_OK | AccessFlags::W_OK) {
+        if path.is_dir() && path.ends_with("lost+found") {
+            continue;
+        }
+        if path.is_dir() {
+            data(&path)?
+        } else {
+            match permits(&path, AccessFlags::R_OK | AccessFlags::W_OK) {
                 // A running server deletes old files.
                 Err(_) if !path.exists() => {}
                 permitted => permitted?,
-            },
+            }
         }
     }
     Ok(())

@@ -59,12 +59,13 @@ pub(crate) fn trusted(bytes: &[u8], file: &Path, password: Option<&str>) -> io::
         Entry::Trusted(certificate) => Some(certificate),
     });
     let pem: String = certificates.map(|der| block("CERTIFICATE", der)).collect();
-    match pem.is_empty() {
-        true => Err(named(
+    if pem.is_empty() {
+        Err(named(
             file,
             "it holds no certificate that is marked as trusted: add one with `keytool -importcert`",
-        )),
-        false => Ok(pem.into_bytes()),
+        ))
+    } else {
+        Ok(pem.into_bytes())
     }
 }
 

@@ -157,9 +157,10 @@ impl Acceptor {
             client,
             has_offered: false,
         };
-        match reply.is_empty() {
-            true => offer(login),
-            false => Ok(Step::Challenge(reply, login)),
+        if reply.is_empty() {
+            offer(login)
+        } else {
+            Ok(Step::Challenge(reply, login))
         }
     }
 

@@ -58,13 +58,14 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "User who can authenticate with SASL DIGEST-MD5. Repeat for each user.",
         caution: "Prefer the environment variable or `@FILE`, with one user per line: other users \
                   of the machine may see the command line before the process hides it.",
-        value: Value::List(|server, user| match user.starts_with('@') {
-            true => {
+        value: Value::List(|server, user| {
+            if user.starts_with('@') {
                 let users = Secret::read(user)?;
                 let mut users = users.text().lines().filter(|line| !line.trim().is_empty());
                 users.try_for_each(|user| add_user(server, user.trim()))
+            } else {
+                add_user(server, user)
             }
-            false => add_user(server, user),
         }),
     },
     Setting {

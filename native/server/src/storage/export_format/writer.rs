@@ -133,9 +133,10 @@ impl<E, S: FnMut(Vec<u8>) -> Result<(), E>> Lines<S> {
         serde_json::to_writer(&mut self.part, line).expect("a line has only string keys");
         self.sum.add(&self.part[start..]);
         self.part.push(b'\n');
-        match self.part.len() < PART_BYTES {
-            true => Ok(()),
-            false => self.send(),
+        if self.part.len() < PART_BYTES {
+            Ok(())
+        } else {
+            self.send()
         }
     }
 

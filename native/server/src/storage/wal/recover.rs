@@ -277,9 +277,10 @@ impl<F: File> Segments<F> {
         };
         let is_closed = replay.is_closed && !torn;
         if let Some(last) = &mut self.last {
-            let to = match is_closed {
-                true => end.offset,
-                false => last.bytes.len() as u64,
+            let to = if is_closed {
+                end.offset
+            } else {
+                last.bytes.len() as u64
             };
             last.write_again(known, to)?;
         }

@@ -93,9 +93,10 @@ fn extended(
         "authority-key.pem is not the key of authority.pem"
     );
     // Chains are linked by the bytes of names, and ACLs by their text.
-    let keeps_subject = match old.is_ca() {
-        true => new.subject().as_raw() == old.subject().as_raw(),
-        false => subject_of(certificate.der()) == subject_of(der),
+    let keeps_subject = if old.is_ca() {
+        new.subject().as_raw() == old.subject().as_raw()
+    } else {
+        subject_of(certificate.der()) == subject_of(der)
     };
     ensure!(
         keeps_subject && new.issuer().as_raw() == old.issuer().as_raw(),

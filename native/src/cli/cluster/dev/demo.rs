@@ -79,11 +79,12 @@ impl Demo {
             let (root, is_full) = (ledger.path.clone(), ledger.is_full());
             cluster.demo = Some(ledger);
             cluster.place_clients();
-            match is_full {
-                false => Ok(root),
-                true => Err(Refusal::conflict(format!(
+            if !is_full {
+                Ok(root)
+            } else {
+                Err(Refusal::conflict(format!(
                     "the demo has reached its limit of {MAX_WRITES} writes: remove it to start again"
-                ))),
+                )))
             }
         })?;
         if tasks.is_empty() {

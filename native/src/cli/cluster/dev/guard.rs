@@ -12,11 +12,12 @@ const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 pub(super) fn check_host(headers: &HeaderMap) -> Result<(), Refusal> {
     let name = host_of(host(headers));
     let is_loopback = name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    match is_loopback || name.eq_ignore_ascii_case("localhost") {
-        true => Ok(()),
-        false => Err(refused(
+    if is_loopback || name.eq_ignore_ascii_case("localhost") {
+        Ok(())
+    } else {
+        Err(refused(
             "this port only serves requests for localhost or a loopback address",
-        )),
+        ))
     }
 }
 
@@ -28,11 +29,12 @@ pub(super) fn check_origin(headers: &HeaderMap) -> Result<(), Refusal> {
     let mut sites = headers.get_all(SEC_FETCH_SITE).iter();
     let is_own = origins.all(|origin| origin.as_bytes().eq_ignore_ascii_case(own.as_bytes()))
         && sites.all(|site| site == "same-origin" || site == "none");
-    match is_own {
-        true => Ok(()),
-        false => Err(refused(
+    if is_own {
+        Ok(())
+    } else {
+        Err(refused(
             "cross-origin requests are not allowed on this port",
-        )),
+        ))
     }
 }
 

@@ -32,9 +32,10 @@ pub(super) async fn write(
     );
     let mut has_root = true;
     loop {
-        let transaction = match has_root {
-            true => client.transaction().set(root, data(), None),
-            false => client.transaction().create(root, data(), mode),
+        let transaction = if has_root {
+            client.transaction().set(root, data(), None)
+        } else {
+            client.transaction().create(root, data(), mode)
         };
         match transaction.create(&child, data(), mode).commit().await {
             Err(ClientError::Refused(Error::NoNode, _)) if has_root => has_root = false,

@@ -161,14 +161,15 @@ impl Session<'_> {
 
     /// A watch event as one line.
     pub(crate) fn event_text(&self, event: &WatchEvent) -> String {
-        match self.remote.is_json() {
-            true => json::encode_event(event),
-            false => format!(
+        if self.remote.is_json() {
+            json::encode_event(event)
+        } else {
+            format!(
                 "{} {} (zxid {:#x})",
                 name(event.kind),
                 event.path,
                 event.zxid.0
-            ),
+            )
         }
     }
 
@@ -179,9 +180,10 @@ impl Session<'_> {
 
     /// One line that says that events of a watch were missed.
     pub(crate) fn missed_text(&self, path: &str) -> String {
-        match self.remote.is_json() {
-            true => json!({ "overflow": true, "path": path }).to_string(),
-            false => format!("events at {path} were missed: read the znode again"),
+        if self.remote.is_json() {
+            json!({ "overflow": true, "path": path }).to_string()
+        } else {
+            format!("events at {path} were missed: read the znode again")
         }
     }
 }

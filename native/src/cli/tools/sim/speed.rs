@@ -34,9 +34,10 @@ fn case(checks: bool, load: bool) -> Value {
     let mut sim = Sim::launch(config, 1);
     let start = sim.now();
     let begun = usage::of_thread();
-    let events = match load {
-        true => sim.run_until(Time::NEVER, EVENTS),
-        false => sim.run_until(start + HOUR, u64::MAX),
+    let events = if load {
+        sim.run_until(Time::NEVER, EVENTS)
+    } else {
+        sim.run_until(start + HOUR, u64::MAX)
     };
     let took = (usage::of_thread() - begun).as_micros().max(1) as u64;
     let passed = sim.now().since(start).0;

@@ -108,9 +108,10 @@ impl Search {
         if self.hit(&path).is_some()
             && let Err(place) = self.found.binary_search_by(order)
         {
-            match self.found.len() < MATCHES {
-                true => self.found.insert(place, (path, stat)),
-                false => self.is_cut = true,
+            if self.found.len() < MATCHES {
+                self.found.insert(place, (path, stat))
+            } else {
+                self.is_cut = true
             }
         }
     }

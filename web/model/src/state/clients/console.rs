@@ -233,19 +233,18 @@ impl Model {
         }
         let client = self.unused_client();
         self.console.client = Some(client);
-        let open = match self.console.repeat {
-            false => SimAction::OpenClient { client, node },
-            true => {
-                // The client tries the other nodes in a circle, as other clients do.
-                let nodes = u64::from(self.run.nodes);
-                let after = |place| NodeId((node.0 - 1 + place) % nodes + 1);
-                SimAction::OpenClientWith {
-                    client,
-                    servers: (0..nodes).map(after).collect(),
-                    timeout_ms: TIMEOUT_MS,
-                    read_only: false,
-                    repeat: true,
-                }
+        let open = if !self.console.repeat {
+            SimAction::OpenClient { client, node }
+        } else {
+            // The client tries the other nodes in a circle, as other clients do.
+            let nodes = u64::from(self.run.nodes);
+            let after = |place| NodeId((node.0 - 1 + place) % nodes + 1);
+            SimAction::OpenClientWith {
+                client,
+                servers: (0..nodes).map(after).collect(),
+                timeout_ms: TIMEOUT_MS,
+                read_only: false,
+                repeat: true,
             }
         };
         (client, vec![open])

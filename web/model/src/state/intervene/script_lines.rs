@@ -12,12 +12,13 @@ impl Model {
         let (min, max) = (usual.min.0, usual.max.0);
         let is_usual = sim.disk(id).is_none_or(|disk| disk.profile == usual);
         let mut lines = vec![
-            match is_usual {
-                true => ("fault-disk-slow", format!("slow-disk {id} 80ms..160ms")),
-                false => (
+            if is_usual {
+                ("fault-disk-slow", format!("slow-disk {id} 80ms..160ms"))
+            } else {
+                (
                     "fault-disk-usual",
                     format!("slow-disk {id} {min}us..{max}us"),
-                ),
+                )
             },
             ("fault-tail", format!("crash {id} keep 0")),
             ("fault-clock-fast", format!("clock-rate {id} 1040")),
@@ -61,9 +62,10 @@ impl Model {
             ("fault-late", format!("delay {on} 60ms..180ms")),
             ("fault-twice", format!("duplicates {on} 300")),
             ("fault-shuffled", format!("reorder {on} 300")),
-            match self.sim().link(from, to).clogged {
-                false => ("fault-clog", format!("clog {on}")),
-                true => ("fault-unclog", format!("unclog {on}")),
+            if !self.sim().link(from, to).clogged {
+                ("fault-clog", format!("clog {on}"))
+            } else {
+                ("fault-unclog", format!("unclog {on}"))
             },
             (
                 "fault-usual",

@@ -57,9 +57,10 @@ impl Model {
         let arrived = self.run.advance_to(event, target, FRAME_EVENTS * 4);
         let part = self.run.now().0 * 1_000 / target.0.max(1);
         self.ui.notice = Some(Notice::Replaying(part as u32));
-        match arrived {
-            true => self.finish_replay(),
-            false => self.changed(),
+        if arrived {
+            self.finish_replay()
+        } else {
+            self.changed()
         }
     }
 

@@ -210,9 +210,10 @@ impl Model {
         self.playback.leave_moment();
         let now = self.events();
         let mut turns = self.run.current().journal.iter();
-        let found = match forward {
-            true => turns.find(|event| event.number > now && is_turn(event)),
-            false => turns.rfind(|event| event.number < now && is_turn(event)),
+        let found = if forward {
+            turns.find(|event| event.number > now && is_turn(event))
+        } else {
+            turns.rfind(|event| event.number < now && is_turn(event))
         };
         if let Some(event) = found.map(|event| event.number) {
             self.travel(|run| run.go_to_event(event));

@@ -571,9 +571,10 @@ fn thin(checkpoints: &mut Vec<Checkpoint>) {
     };
     for place in (1..checkpoints.len().saturating_sub(1)).rev() {
         let (before, next) = (&checkpoints[place - 1], &checkpoints[place + 1]);
-        let wanted = match now.0.saturating_sub(next.at.0) <= RECENT.0 {
-            true => ((end - checkpoints[place].event) / 16).clamp(GAP_EVENTS, GAP_RECENT),
-            false => GAP_OLD.max(end / OLD),
+        let wanted = if now.0.saturating_sub(next.at.0) <= RECENT.0 {
+            ((end - checkpoints[place].event) / 16).clamp(GAP_EVENTS, GAP_RECENT)
+        } else {
+            GAP_OLD.max(end / OLD)
         };
         if next.event - before.event <= wanted {
             checkpoints.remove(place);
@@ -607,9 +608,10 @@ mod tests {
         assert_eq!(checkpoints[0].event, 0);
         for pair in checkpoints.windows(2) {
             let gap = pair[1].event - pair[0].event;
-            let most = match last.at.0 - pair[1].at.0 <= RECENT.0 {
-                true => GAP_RECENT,
-                false => GAP_OLD.max(last.event / OLD),
+            let most = if last.at.0 - pair[1].at.0 <= RECENT.0 {
+                GAP_RECENT
+            } else {
+                GAP_OLD.max(last.event / OLD)
             };
             assert!(gap <= most);
         }

@@ -99,10 +99,12 @@ fn create(page: Page, path: &str, mode: CreateMode) -> Html {
 }
 
 fn delete(page: Page, deletion: &Deletion) -> Html {
-    let key = match deletion.is_ready() {
-        _ if deletion.is_too_much() => "live-delete-too-much",
-        true => "browser-delete-count",
-        false => "browser-counting",
+    let key = if deletion.is_too_much() {
+        "live-delete-too-much"
+    } else if deletion.is_ready() {
+        "browser-delete-count"
+    } else {
+        "browser-counting"
     };
     let count = Word::Count(deletion.paths.len() as u64);
     let arguments = [("n", count), ("path", deletion.paths[0].as_str().into())];

@@ -43,10 +43,12 @@ pub(super) fn side(page: Page) -> Html {
             event.prevent_default();
         }
     });
-    let found = match search.is_running() {
-        _ if search.query.is_empty() => String::new(),
-        true => words.get("browser-searching"),
-        false => page.count("browser-matches", search.matches()),
+    let found = if search.query.is_empty() {
+        String::new()
+    } else if search.is_running() {
+        words.get("browser-searching")
+    } else {
+        page.count("browser-matches", search.matches())
     };
     let cut = search
         .is_cut

@@ -35,9 +35,10 @@ fn title(page: Page) -> Html {
     let copy = Callback::from(move |_| {
         let held = held.clone();
         let done = move |copied: JsValue| {
-            let key = match copied.is_truthy() {
-                true => "browser-copied",
-                false => "browser-not-copied",
+            let key = if copied.is_truthy() {
+                "browser-copied"
+            } else {
+                "browser-not-copied"
             };
             live::change(&held, |live| live.znodes.outcome = Some(Ok(key)));
         };
@@ -155,9 +156,12 @@ fn body(page: Page, editor: &Editor) -> Html {
 /// What kind of bytes the editor has.
 fn format(page: Page, editor: &Editor) -> String {
     let is_json = || js_sys::JSON::parse(editor.text.trim_start_matches('\u{feff}')).is_ok();
-    let json = (editor.view == View::Json && editor.cut.is_none()).then(|| match is_json() {
-        true => "browser-valid-json",
-        false => "browser-invalid-json",
+    let json = (editor.view == View::Json && editor.cut.is_none()).then(|| {
+        if is_json() {
+            "browser-valid-json"
+        } else {
+            "browser-invalid-json"
+        }
     });
     let encoding = match editor.kind {
         _ if editor.draft.is_none() => "browser-bad-hex",
@@ -210,23 +214,27 @@ fn footer(page: Page, editor: &Editor) -> Html {
     let version = editor.base.stat.version;
     let [now, next] =
         [version, version.wrapping_add(1)].map(|one| args![version = one.to_string()]);
-    let (title, note) = match editor.is_changed() {
-        _ if !page.live.login.is_unlocked => ("browser-read-only", words.get("live-read-only")),
-        true => ("browser-unsaved", words.with("browser-checks", &now)),
-        false => ("browser-unchanged", words.with("browser-at-version", &now)),
+    let (title, note) = if !page.live.login.is_unlocked {
+        ("browser-read-only", words.get("live-read-only"))
+    } else if editor.is_changed() {
+        ("browser-unsaved", words.with("browser-checks", &now))
+    } else {
+        ("browser-unchanged", words.with("browser-at-version", &now))
     };
     let save = page.asking(|znodes| Vec::from_iter(znodes.save()));
     let onclick = save.reform(|_| dom::focus("live-value"));
     let discard = and_edit(page, |znodes| znodes.edit(Editor::discard));
-    let buttons = match page.live.login.is_unlocked {
-        _ if editor.cut.is_some() => html! {},
-        false => page.button("browser-unlock", "btn primary", None, page.sign_in()),
-        true => html! {
+    let buttons = if editor.cut.is_some() {
+        html! {}
+    } else if !page.live.login.is_unlocked {
+        page.button("browser-unlock", "btn primary", None, page.sign_in())
+    } else {
+        html! {
             <>
                 <button class="btn" data-testid="browser-discard" disabled={!editor.is_changed()} onclick={discard}>{ words.get("browser-discard") }</button>
                 <button class="btn primary" data-testid="live-save" disabled={!editor.is_changed() || editor.draft.is_none() || znodes.is_busy} {onclick}>{ words.with("live-save", &next) }</button>
             </>
-        },
+        }
     };
     let outcome = znodes.dialog.is_none().then(|| page.outcome());
     html! { <div class="zb-foot"><div><b>{ words.get(title) }</b>{ for outcome }<small>{ note }</small></div>{ buttons }</div> }

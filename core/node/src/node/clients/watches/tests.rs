@@ -318,15 +318,17 @@ fn check_and_remove_watches_by_type() {
             watch(&mut alone, conn, line);
             watch(&mut alone, other, line);
             let path = || String::from("/a");
-            let found = match at == of {
-                true => Ok(Response::WatchesFound),
-                false => Err(Error::NoWatcher),
+            let found = if at == of {
+                Ok(Response::WatchesFound)
+            } else {
+                Err(Error::NoWatcher)
             };
             let check = Request::CheckWatches { path: path(), kind };
             assert_eq!(alone.ask(conn, check), found, "{kind:?} {line}");
-            let removed = match at == of {
-                true => Ok(Response::WatchesRemoved),
-                false => Err(Error::NoWatcher),
+            let removed = if at == of {
+                Ok(Response::WatchesRemoved)
+            } else {
+                Err(Error::NoWatcher)
             };
             let remove = Request::RemoveWatches { path: path(), kind };
             assert_eq!(alone.ask(conn, remove), removed, "{kind:?} {line}");

@@ -69,9 +69,10 @@ impl FaultPhase<'_> {
                 sim.running()
                     .any(|view| kept.contains(&view.id()) && *view.configuration() != before)
             };
-            return match self.join_until(&past, SILENCE.times(2), has_changed)? {
-                true => self.fail(GUARANTEE, "a minority changes the members".into()),
-                false => Ok(()),
+            return if self.join_until(&past, SILENCE.times(2), has_changed)? {
+                self.fail(GUARANTEE, "a minority changes the members".into())
+            } else {
+                Ok(())
             };
         }
         // The next leader must finish what this one began, and remember the removal.
@@ -86,9 +87,10 @@ impl FaultPhase<'_> {
     }
 
     fn demand_joins(&mut self, past: &Past, what: &str, is_done: impl Fn(&Sim) -> bool) -> Flow {
-        match self.join_until(past, SET_UP.times(2), is_done)? {
-            true => Ok(()),
-            false => self.fail(GUARANTEE, format!("not in time: {what}")),
+        if self.join_until(past, SET_UP.times(2), is_done)? {
+            Ok(())
+        } else {
+            self.fail(GUARANTEE, format!("not in time: {what}"))
         }
     }
 

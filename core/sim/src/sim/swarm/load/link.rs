@@ -46,9 +46,10 @@ impl Link {
 
     /// Queues a message. Returns false if its queue is full.
     pub(super) fn push(&mut self, message: PeerMessage) -> bool {
-        let lane = match is_bulk(&message) {
-            true => &mut self.bulk,
-            false => &mut self.control,
+        let lane = if is_bulk(&message) {
+            &mut self.bulk
+        } else {
+            &mut self.control
         };
         let length = length_of(&message);
         let fits = lane.queue.push_within(message, length, self.share);

@@ -253,10 +253,7 @@ impl Judge {
                 quiet = Some((cut, if open == 0 { Time::NEVER } else { cut }));
             }
             last = moment;
-            match is_return {
-                true => open -= 1,
-                false => open += 1,
-            }
+            if is_return { open -= 1 } else { open += 1 }
         }
         quiet
     }
@@ -425,10 +422,7 @@ fn kept(window: &Window, outcomes: &Outcomes) -> Vec<usize> {
 
 /// A tree as clients know it, with the root as `/`.
 fn shown(top: String) -> String {
-    match top.is_empty() {
-        true => "/".into(),
-        false => top,
-    }
+    if top.is_empty() { "/".into() } else { top }
 }
 
 /// The call at this place, if it is the same client's.

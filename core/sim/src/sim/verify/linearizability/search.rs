@@ -96,9 +96,10 @@ impl<'a> Search<'a> {
         let (mut call_of, mut return_of) = (vec![NONE; group.len()], vec![NONE; group.len()]);
         let mut entries = Vec::with_capacity(head + 1);
         for (at, (_, is_return, place)) in moments.iter().enumerate() {
-            match is_return {
-                true => return_of[*place] = at,
-                false => call_of[*place] = at,
+            if *is_return {
+                return_of[*place] = at
+            } else {
+                call_of[*place] = at
             }
             entries.push(Entry {
                 place: *place,

@@ -139,12 +139,13 @@ impl<'a> State<'a> {
             return true;
         };
         let kin = self.kin;
-        kin.children(key)
-            .iter()
-            .all(|child| match names.binary_search(child).is_ok() {
-                true => self.may_hold(*child),
-                false => self.may_lack(*child),
-            })
+        kin.children(key).iter().all(|child| {
+            if names.binary_search(child).is_ok() {
+                self.may_hold(*child)
+            } else {
+                self.may_lack(*child)
+            }
+        })
     }
 
     /// Executes a step if it fits here, or checks that it can have failed for this reason.

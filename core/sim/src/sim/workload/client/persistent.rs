@@ -367,9 +367,10 @@ impl Watch {
         if *zxid == Index(0) {
             self.znodes.remove(path);
             self.listed = None;
-            return match self.by_stat {
-                true => Ok(()),
-                false => wrong("no setWatches waits"),
+            return if self.by_stat {
+                Ok(())
+            } else {
+                wrong("no setWatches waits")
             };
         }
         if *zxid <= self.heard {

@@ -33,9 +33,12 @@ impl Watches {
 
     /// Reads that would show a missed change.
     pub(super) fn reads(&self) -> impl Iterator<Item = Read> {
-        self.left.keys().map(|(child, path)| match child {
-            true => Read::new(ReadKind::Children, path),
-            false => Read::new(ReadKind::Exists, path),
+        self.left.keys().map(|(child, path)| {
+            if *child {
+                Read::new(ReadKind::Children, path)
+            } else {
+                Read::new(ReadKind::Exists, path)
+            }
         })
     }
 

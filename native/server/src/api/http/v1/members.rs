@@ -473,10 +473,11 @@ fn may_leave(view: &View<'_>, id: NodeId) -> Result<(), Refusal> {
     if configuration.member(id).is_none() {
         return Err(Refusal::no_member(id));
     }
-    match configuration.voters().any(|voter| voter != id) {
-        true => Ok(()),
-        false => Err(Refusal::conflict(format!(
+    if configuration.voters().any(|voter| voter != id) {
+        Ok(())
+    } else {
+        Err(Refusal::conflict(format!(
             "member {id} is the only voter: add another one first"
-        ))),
+        )))
     }
 }

@@ -114,10 +114,12 @@ impl Connection {
             let mut schemes = view.settings().enforce_auth.iter();
             schemes.any(|scheme| scheme == "sasl")
         });
-        let error = match is_required {
-            true => Error::SessionClosedRequireSaslAuth,
-            false if self.security.logins.keeps_failed => return self.go_on(id, xid, None),
-            false => Error::AuthFailed,
+        let error = if is_required {
+            Error::SessionClosedRequireSaslAuth
+        } else if self.security.logins.keeps_failed {
+            return self.go_on(id, xid, None);
+        } else {
+            Error::AuthFailed
         };
         let close = Some(CloseReason::AuthFailed);
         self.answer(id, xid, op::SASL, encode::sasl(Err(error)), close);

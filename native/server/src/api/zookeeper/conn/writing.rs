@@ -117,9 +117,10 @@ impl Connection {
     }
 
     fn closing_limit(&self) -> Duration {
-        match self.is_abrupt() {
-            true => ABRUPT_LIMIT,
-            false => CLOSING_LIMIT,
+        if self.is_abrupt() {
+            ABRUPT_LIMIT
+        } else {
+            CLOSING_LIMIT
         }
     }
 

@@ -77,10 +77,7 @@ proptest! {
             zxid,
             result: if fails { Err(Error::NoNode) } else { Ok((data.as_deref(), stat)) },
         };
-        let result = match fails {
-            true => Err(Error::NoNode),
-            false => Ok(Response::Data { data: data.clone().map(Bytes::from), stat }),
-        };
+        let result = if fails { Err(Error::NoNode) } else { Ok(Response::Data { data: data.clone().map(Bytes::from), stat }) };
         let (mut out, mut expected) = (Vec::new(), Vec::new());
         encode::data(&mut out, 7, &short);
         encode::reply(&mut expected, 7, op::GET_DATA, &Reply { zxid, result });

@@ -95,13 +95,12 @@ pub(super) fn add_variables(draft: &mut Draft) -> anyhow::Result<()> {
     }
     let mut preset = |key, value| draft.add(Entry::new(key, value, "the image's default"));
     preset("tickTime", "2000");
-    match is_bitnami {
-        true => {
-            preset("dataDir", "/bitnami/zookeeper/data");
-            preset("4lw.commands.whitelist", "srvr,mntr");
-            preset("maxSessionTimeout", "40000");
-        }
-        false => preset("dataDir", "/data"),
+    if is_bitnami {
+        preset("dataDir", "/bitnami/zookeeper/data");
+        preset("4lw.commands.whitelist", "srvr,mntr");
+        preset("maxSessionTimeout", "40000");
+    } else {
+        preset("dataDir", "/data")
     }
     if is_bitnami || servers.is_none() {
         preset("clientPort", "2181");

@@ -18,9 +18,10 @@ impl ServerLine {
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (addresses, clients) = text.split_once(';').unwrap_or((text, ""));
         let first = addresses.split('|').next()?.trim();
-        let end = match first.starts_with('[') {
-            true => first.find("]:")? + 1,
-            false => first.find(':').filter(|end| *end != 0)?,
+        let end = if first.starts_with('[') {
+            first.find("]:")? + 1
+        } else {
+            first.find(':').filter(|end| *end != 0)?
         };
         let mut parts = first[end + 1..].split(':').map(str::trim);
         let port = parts.next()?.parse().ok()?;
@@ -56,9 +57,10 @@ impl ServerLine {
 
     /// The host that stands for all addresses of this server. Java's wildcard covers IPv6, but 0.0.0.0 does not.
     pub(super) fn wildcard(&self) -> &'static str {
-        match self.host.starts_with('[') {
-            true => "[::]",
-            false => "0.0.0.0",
+        if self.host.starts_with('[') {
+            "[::]"
+        } else {
+            "0.0.0.0"
         }
     }
 }

@@ -135,9 +135,10 @@ impl Service {
             }
             Op::Check { path, version } => {
                 let znode = self.znodes.get(path).ok_or(Error::NoNode)?;
-                match *version == -1 || *version == znode.version {
-                    true => Ok(Response::Checked),
-                    false => Err(Error::BadVersion),
+                if *version == -1 || *version == znode.version {
+                    Ok(Response::Checked)
+                } else {
+                    Err(Error::BadVersion)
                 }
             }
             Op::Delete { path, version } => {
@@ -193,9 +194,10 @@ struct Asks {
 
 impl Asks {
     fn data(&self, rng: &mut Rng, number: usize) -> Option<Bytes> {
-        let value = match self.few_values {
-            true => rng.below(3) as usize,
-            false => number,
+        let value = if self.few_values {
+            rng.below(3) as usize
+        } else {
+            number
         };
         Some(Bytes::from(format!("{value}")))
     }
@@ -239,10 +241,11 @@ impl Asks {
                 _ => Request::Write(delete("/q".into())),
             };
         }
-        let queue = match self.hides {
-            true => "/q/n-".into(),
+        let queue = if self.hides {
+            "/q/n-".into()
+        } else {
             // No other request creates a znode of this name.
-            false => format!("/q/n{number}-"),
+            format!("/q/n{number}-")
         };
         let mode = match rng.below(6) {
             0 => Container,
@@ -385,10 +388,13 @@ impl Course {
             return;
         };
         match &mut reply.result {
-            Ok(Response::Data { data, stat }) => match rng.chance(500) {
-                true => *data = Some(Bytes::from(format!("{}", rng.below(3)))),
-                false => stat.version += 1,
-            },
+            Ok(Response::Data { data, stat }) => {
+                if rng.chance(500) {
+                    *data = Some(Bytes::from(format!("{}", rng.below(3))))
+                } else {
+                    stat.version += 1
+                }
+            }
             Ok(Response::Stat(stat)) => stat.version = (stat.version - 1).max(1),
             Ok(Response::Created { path, .. }) if path.starts_with("/q/n") => {
                 let stem = path.len() - 10;
@@ -448,9 +454,10 @@ fn both(rng: &mut Rng, course: &Course, force: bool) -> (Judgement, Judgement, u
                 );
             }
         }
-        let must = match force && rng.chance(300) {
-            true => Time(now.0.saturating_sub(10)),
-            false => Time::NEVER,
+        let must = if force && rng.chance(300) {
+            Time(now.0.saturating_sub(10))
+        } else {
+            Time::NEVER
         };
         let mut calls = asked(&known);
         if let Some(quiet) = judge.quiet(&calls, now, must) {

@@ -65,9 +65,10 @@ fn ensemble_names(draft: &mut Draft) {
     const PROVIDER: &str = "org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider";
     let mut has_provider = false;
     for provider in draft.take_all(|key| key.starts_with("authProvider.")) {
-        match provider.value == PROVIDER {
-            true => has_provider = true,
-            false => draft.add(provider),
+        if provider.value == PROVIDER {
+            has_provider = true
+        } else {
+            draft.add(provider)
         }
     }
     if !has_provider {

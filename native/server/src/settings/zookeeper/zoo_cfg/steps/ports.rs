@@ -24,10 +24,11 @@ pub(in crate::settings::zookeeper::zoo_cfg) fn translate(
     draft: &mut Draft,
     ensemble: &Ensemble,
 ) -> Clients {
-    match ensemble.is_distributed {
-        true => listen_as_member(draft, ensemble),
+    if ensemble.is_distributed {
+        listen_as_member(draft, ensemble)
+    } else {
         // A single ZooKeeper has no port that could serve data over HTTP to other machines.
-        false => draft.set("listen", ANY_LOCAL_PORT),
+        draft.set("listen", ANY_LOCAL_PORT)
     }
     let clients = listen_for_clients(draft, ensemble);
     draft.predecessor.clients = draft
